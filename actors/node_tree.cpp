@@ -118,7 +118,7 @@ child_specs node::state::jobs() {
   every_second("reader-watch", [this] { readers.poll(store->store(), clock->steady()); });
   if (!settings.backup.location.empty())
     every_second("backups", [this] { backups.poll(running()); });
-  if (is_restore_unrecorded(store->store().read())) {
+  if (storage::is_restore_unrecorded(store->store().read())) {
     static constexpr std::chrono::microseconds pause = 200ms;
     const auto recorder = std::make_shared<restore_recorder>(store->store().read());
     out.push_back(supervision::periodic("restore-event", pause, [this, recorder] {

@@ -6,8 +6,6 @@
 #include "messages/actors.hpp"
 #include "messages/entries/entries.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/retention/redaction_plan.hpp"
-#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/vouchers.hpp"
 
@@ -45,38 +43,26 @@ void vouch_for_members(const running_node& at) {
                      propose_entry{share(node_vouched_entry(each)), false, true});
 }
 
-bool is_restore_unrecorded(const storage::read_txn& txn) {
-  const auto restored = storage::find_restored(txn);
-  const auto event = storage::find_newest_event(txn, security_kind::restore);
-  return restored && (!event || event->key.index <= *restored);
-}
-
-restore_recorder::restore_recorder(const storage::read_txn& txn) {
-  auto index = storage::find_restored(txn).value_or(log_index{});
-  // Raft's own records have no time.
-  for (; value(index) > 0 && !storage::is_pruned(txn, index) && detail_.empty(); index = log_index{value(index) - 1})
-    if (const auto time = storage::read_past(txn, index).entry.time; time != wall_ms{})
-      detail_ = std::to_string(value(time));
-}
-
 bool restore_recorder::poll(const running_node& at) {
   constexpr std::uint64_t retry_ms = 30'000;
   const auto replica = query_replica(at);
   {
     const auto txn = at.store.read();
-    if (!is_restore_unrecorded(txn))
+    if (!storage::is_restore_unrecorded(txn))
       return true;
     if (value(storage::read_applied(txn).index) < replica.committed_index)
       return false;
   }
+  // The time of the event shows how much the restore has rolled back.
+  if (at.clock.awaits_majority() || at.clock.awaits_operator())
+    return false;
   const auto now = at.clock.steady();
   if (!waiting_since_ || (!replica.leads_surely && !check_ready(at)))
     waiting_since_ = now;
   // A follower proposes after the delay as well, because the leader may be a node that has joined since the restore.
   if ((replica.leads_surely && !has_proposed_) || value(now) - value(*waiting_since_) >= retry_ms) {
-    const std::array event{security_event{{std::string{name(security_kind::restore)}, {}, {}, detail_, {}}}};
     caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
-                   propose_entry{share(security_events_entry(event)), true});
+                   propose_entry{share(security_events_entry({&event_, 1})), true});
     has_proposed_ = true;
     waiting_since_ = now;
   }

@@ -2,6 +2,7 @@
 
 #include "actors/session/request_context.hpp"
 #include "storage/retention/copies.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
 
@@ -55,6 +56,8 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
   out["acknowledged"] = value(storage::read_cursor(txn, request.who, request.device));
   out["inbox_read"] = value(furthest_cursor(txn, request.who));
   out["read_ttl_s"] = storage::read_retention(txn).rules.read;
+  if (const auto time = storage::keys_stale_before(txn, now); time != wall_ms{})
+    out["stale_before_ms"] = value(time);
   if (request.has("since")) {
     const auto changed = storage::readers_changed(txn, log_index{request.number("since")});
     out["changed"] = changed ? client_request::json(*changed) : client_request::json("all");

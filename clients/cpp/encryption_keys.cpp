@@ -1,11 +1,11 @@
 #include "clients/cpp/encryption_keys.hpp"
 
 #include "clients/cpp/recipient_keys.hpp"
+#include "messages/envelope/key_lifetimes.hpp"
 
 namespace signet::client_core {
 namespace {
 
-constexpr std::uint64_t reading_key_life_ms = 30 * 86'400'000ULL, reading_key_grace_ms = 7 * 86'400'000ULL;
 constexpr std::array<std::string_view, 4> ways_to_read{"unknown", "signet", "stock client", "no key"};
 
 /// By the time at which they were made.
@@ -91,14 +91,16 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
   const auto key = reads ? current_reading_key(who, cluster, record, value(now)) : reading_key{};
   if (!key)
     return tl::make_unexpected(key.error());
+  const auto files = reading_key_files(who, cluster);
+  // Senders infer the age of the key from this time, so a rotation of the signing key must not renew it.
+  const auto time = reads && !files.empty() ? std::min(wall_ms{files.rbegin()->first}, now) : now;
   if (record.step == 0 || record.key != *key)
     record = signed_by(
         *device, cluster,
-        {who.who(), device->public_half(), record.step + 1, now, reads ? reader_record::reads_boxes : 0, *key});
+        {who.who(), device->public_half(), record.step + 1, time, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
     if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
       return tl::make_unexpected(published.error());
-  const auto files = reading_key_files(who, cluster);
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first && found->cluster_time_ms != 0)
       note_key_end(file, {local_ms, found->cluster_time_ms});

@@ -49,7 +49,7 @@ result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, con
     return none;
   };
   if (!readers && readers.error().code == ec::not_private)
-    return keep_keys("its recipient has no encryption key now");
+    return keep_keys("its recipient has no usable encryption key now");
   if (!readers)
     return readers;
   bool has_changed = false;

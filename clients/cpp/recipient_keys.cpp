@@ -20,6 +20,7 @@ status ask_for_readers(const home& where, client& node, const permalink& whose, 
   out.inbox_end = inbox_position{answer->fields.at("inbox_end").get<std::uint64_t>()};
   out.acknowledged = inbox_position{answer->fields.value("acknowledged", std::uint64_t{0})};
   out.cluster_time_ms = answer->fields.value("time_ms", std::uint64_t{0});
+  out.stale_before = wall_ms{answer->fields.value("stale_before_ms", std::uint64_t{0})};
   out.is_bot = person.at("bot") == true;
   for (const auto& raw : octets_in(person.at("records")))
     if (const auto record = parse_reader(raw); record && record->who == whose && verify(*record, node.node().cluster))
@@ -41,6 +42,23 @@ std::string why_not_private(const readers_found& found) {
                       : "their client does not read private messages";
 }
 
+/// A message for a deleted key would be accepted, and nobody could read it. A recovery key is never deleted.
+status check_stale_keys(const readers_found& found, const std::string& name, const warning_handler& warn) {
+  std::size_t stale = 0, current = 0;
+  for (const auto& each : found.records)
+    if (each.can_read() && each.device != found.recovery_key)
+      ++(each.time < found.stale_before ? stale : current);
+  if (stale == 0)
+    return {};
+  const std::string cause = " not connected since the cluster was restored from an old backup, and may have deleted "
+                            "the announced encryption key";
+  if (current == 0)
+    return fail(ec::not_private,
+                name + " has" + cause + ". Ask them to read their inbox, and then try again. Nothing was sent");
+  warn("a device of " + name + " may be unable to read this: it has" + cause);
+  return {};
+}
+
 } // namespace
 
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose) {
@@ -59,6 +77,7 @@ result<readers_found> find_readers(const home& where, client& node, const permal
     if (const auto record = parse_reader(bytes_view{before}.subspan(at, reader_record::size)))
       newest[record->device] = *record;
   const auto devices = chain->back().devices();
+  out.recovery_key = chain->back().recovery_key();
   for (const auto& each : out.shown) {
     const auto [known, is_new] = newest.emplace(each.device, each);
     out.has_new_device =
@@ -70,7 +89,7 @@ result<readers_found> find_readers(const home& where, client& node, const permal
   bytes now(1);
   for (const auto& device : devices) {
     const auto found = newest.find(device);
-    out.devices += found != newest.end() || device != chain->back().recovery_key() ? 1U : 0U;
+    out.devices += found != newest.end() || device != out.recovery_key ? 1U : 0U;
     if (found != newest.end())
       append(now, encode(out.records.emplace_back(found->second)));
   }
@@ -116,6 +135,8 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
   }
   if (add_keys(*theirs).empty())
     return fail(ec::not_private, name + ": " + why_not_private(*theirs) + ". Nothing was sent");
+  if (const auto checked = check_stale_keys(*theirs, name, warn); !checked)
+    return tl::make_unexpected(checked.error());
   if (out.size() < theirs->devices)
     warn(std::to_string(theirs->devices - out.size()) + " of the devices of " + name + " cannot read this");
   return find_readers(where, node, author).map(add_keys);

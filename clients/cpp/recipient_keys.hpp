@@ -20,6 +20,8 @@ struct readers_found {
   inbox_position inbox_end{};        ///< of who asks
   inbox_position acknowledged{};     ///< by the device that asks
   std::uint64_t cluster_time_ms = 0; ///< 0: the node runs 0.2.0, which does not tell it
+  wall_ms stale_before{}; ///< a restore may have brought back deleted keys that were announced before this time
+  public_key recovery_key{};
 };
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
@@ -36,7 +38,8 @@ private:
 };
 
 /// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
-/// `privacy`: required, preferred or off. not_private: it cannot be private, and must be.
+/// `privacy`: required, preferred or off. not_private: it cannot be private, and must be; or all devices of the
+/// recipient may have deleted their announced keys.
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
                                                 const permalink& recipient, const std::string& privacy,
                                                 const warning_handler& warn, known_bots* bots = nullptr);

@@ -4,6 +4,7 @@
 #include "storage/file_bucket/placement.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/ask_store.hpp"
 #include "storage/views/read.hpp"
 
@@ -33,7 +34,7 @@ result<s3::claim> claim_of(const read_txn& txn, const std::filesystem::path& dat
     return fail(ec::not_found, data.string() + " contains no store that has ever been started");
   const auto event = find_newest_event(txn, security_kind::restore);
   const auto event_index = event ? event->key.index : log_index{};
-  if (const auto restored = find_restored(txn); restored && event_index <= *restored)
+  if (is_restore_unrecorded(txn))
     return fail(ec::configuration, data.string() + " was restored and has not run since; start the restored cluster, "
                                                    "and wait until it is ready");
   const auto event_time = event ? event->event.time : wall_ms{};

@@ -5,10 +5,10 @@
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
-#include <charconv>
 #include <set>
 #include <tuple>
 
@@ -72,14 +72,13 @@ void add_rollbacks(std::vector<rollback>& out, const read_txn& txn, const past_r
   if (events == nullptr)
     return;
   for (const auto& [event, count] : *events) {
-    std::uint64_t backup_ms = 0;
-    if (event.kind != name(security_kind::restore) ||
-        std::from_chars(event.detail.data(), event.detail.data() + event.detail.size(), backup_ms).ec != std::errc{})
+    const auto backup_time = backup_time_in(event.detail);
+    if (event.kind != name(security_kind::restore) || !backup_time)
       continue;
-    auto first = first_index_after(txn, wall_ms{backup_ms}, record.index);
+    auto first = first_index_after(txn, *backup_time, record.index);
     while (read_past(txn, first).entry.time == wall_ms{})
       first = next_kept(txn, first);
-    out.push_back({wall_ms{backup_ms}, read_past(txn, first).entry.time});
+    out.push_back({*backup_time, read_past(txn, first).entry.time});
   }
 }
 

@@ -108,14 +108,16 @@ set_tests_properties(system_gateway_clients system_gateway_removals PROPERTIES F
 if(SIGNET_TEST_HOOKS)
   signet_python_test(gateway gateway_faults 300)
   signet_python_test(gateway gateway_exactly_once 240)
+  signet_python_test(gateway gateway_wills 240)
 endif()
 
 # Data stays safe where features meet.
 signet_python_test(operation stale_restore 400)
+signet_python_test(operation stale_keys 300)
 signet_python_test(operation truthful_commands 300)
 signet_python_test(cluster deleted_stays 500)
 signet_python_test(cluster as_deployed 240)
-set_tests_properties(system_stale_restore PROPERTIES FIXTURES_REQUIRED javascript_packages)
+set_tests_properties(system_stale_restore system_stale_keys PROPERTIES FIXTURES_REQUIRED javascript_packages)
 # A slice of the whole-product test; `tools/test product` is the long form.
 if(NOT SIGNET_SANITIZE)
   signet_system_test(product 900 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --seed 1 --nodes 3 --all-workloads

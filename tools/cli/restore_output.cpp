@@ -1,5 +1,6 @@
 #include "tools/cli/restore_output.hpp"
 
+#include "messages/envelope/key_lifetimes.hpp"
 #include "messages/seams.hpp"
 #include "storage/s3/location.hpp"
 #include "storage/setup/cluster_keys.hpp"
@@ -31,12 +32,11 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
 /// A device deletes an encryption key seven days after it has replaced it, and an older backup may still announce that
 /// key.
 void warn_of_deleted_encryption_keys(wall_ms backup_time) {
-  constexpr std::uint64_t key_grace_ms = 7 * 86'400'000ULL;
-  if (value(system_clock().wall()) > value(backup_time) + key_grace_ms)
+  if (value(system_clock().wall()) > value(backup_time) + reading_key_grace_ms)
     std::cerr << "signet: warning: this backup is more than 7 days old, so it may announce encryption keys that "
-                 "devices have since deleted. A private message that is sent to such a device before it reconnects is "
-                 "accepted, but cannot be decrypted. Ask all users to connect each of their devices before they send "
-                 "anything (docs/backup.md)\n";
+                 "devices have since deleted. Until such a device reconnects, a private message to it is refused or "
+                 "may be unreadable. Ask all users to connect each of their devices before they send anything "
+                 "(docs/backup.md)\n";
 }
 
 void warn_of_missing_secret(const fs::path& data, const key_folder& keys, bool has_peers) {

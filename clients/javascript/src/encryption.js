@@ -46,9 +46,9 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forPerson({ to, tag, privacy, version, sealed, forDevice }) {
+  #forPerson({ to, tag, privacy, version, sealed, forDevice, isQuiet }) {
     const { readers, self, objectKeys, events } = this.#device
-    const { versions, keys, unable, isPrivate, isBot } = readers.of(to)
+    const { versions, keys, unable, isPrivate, isBot, readsNotes } = readers.of(to)
     if (readers.isOffered && versions === 0)
       throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
     const reason = isBot ? 'bot' : readers.isOffered ? 'no_key' : 'older_cluster'
@@ -59,6 +59,12 @@ export class Encryption {
     if (keys.length === 0) {
       const what = `${to} cannot read private messages (${reason}); nothing was sent`
       throw new SignetError('not_private', what, { to, tag, reason })
+    }
+    // A messenger asks for the key of such a message. A message that has a key may have been sent already.
+    if (!readsNotes && !sealed && !isQuiet && readers.hasOnlyStaleKeys(to)) {
+      const what = `${to} has not connected since the cluster was restored from an old backup, and may have deleted the announced encryption key; nothing was sent`
+      const advice = 'Ask the recipient to connect, and then send the message again.'
+      throw new SignetError('not_private', what, { to, tag, reason: 'stale_key', advice })
     }
     this.#device.keyRequests.noteAddressed(to)
     if (forDevice) return this.#forDevice(to, forDevice, sealed)

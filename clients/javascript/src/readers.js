@@ -19,6 +19,8 @@ export class Readers {
   inboxRead
   /** Whether the cluster deletes messages that have been acknowledged. */
   deletesRead = false
+  /** A restore may have brought back deleted keys that were announced before this time. */
+  #staleBefore = 0
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
@@ -56,6 +58,14 @@ export class Readers {
       // A node may have kept a change from us.
       isFresh: version === versions && Math.abs(Date.now() - at) < dayMs
     }
+  }
+
+  /** Whether all devices of this person may have deleted their announced keys. @param {string} who */
+  hasOnlyStaleKeys(who) {
+    if (!this.#staleBefore) return false
+    const { able, records } = this.of(who)
+    const devices = able.filter((device) => device !== this.#device.directory.known(who).paper)
+    return devices.length > 0 && devices.every((device) => records[device].time < this.#staleBefore)
   }
 
   /** A restored cluster uses log indexes again. Asked for the changes since an index beyond its log, a node names everybody. */
@@ -125,6 +135,7 @@ export class Readers {
     if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
       throw new Error('something is missing')
     Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
+    this.#staleBefore = answer.stale_before_ms ?? 0
     clock.hear(answer.time_ms)
     for (const [who, known] of changed.length > 0 ? state.under('readers/') : []) {
       if (changed === 'all' || changed.includes(who.slice(0, 8))) state.set({ [`readers/${who}`]: { ...known, at: 0 } })

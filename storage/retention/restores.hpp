@@ -1,0 +1,20 @@
+#pragma once
+// What a log says about the restores in its history. Each has a security event, which retention never deletes.
+
+#include "messages/entries/entries.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet::storage {
+
+/// The store was restored from a backup, and its log has no event for that yet.
+bool is_restore_unrecorded(const read_txn& txn);
+/// The event for that restore. Make it before the end of the backup can be pruned.
+security_event make_restore_event(const read_txn& txn);
+/// The time of the backup's last entry, if the detail of a restore event gives it.
+std::optional<wall_ms> backup_time_in(std::string_view detail);
+
+/// A key announcement from before this time may name a key that its device deleted in a period that a restore has
+/// rolled back. Such a device announces a newer key when it connects. 0: no restore has rolled back enough.
+wall_ms keys_stale_before(const read_txn& txn, wall_ms now);
+
+} // namespace signet::storage
