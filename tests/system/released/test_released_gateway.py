@@ -33,7 +33,7 @@ class ReleasedGateway(unittest.TestCase):
                 node.set_clock(release.record["time_s"])  # sessions and idempotency keys expire
                 with running_gateway(node) as gateway:
                     self.repeat_requests(gateway, account_of(release))
-                    self.assertEqual(node.inbox("frank", 3), ["not released", "not confirmed", "new"])
+                    self.assertEqual(node.inbox("frank", 4), ["not released", "not confirmed", "new", "delayed will"])
 
     def repeat_requests(self, gateway: Gateway, account: Account) -> None:
         repeat = Client(gateway, account).request(*REQUEST_WITH_KEY)
@@ -44,6 +44,7 @@ class ReleasedGateway(unittest.TestCase):
             device.subscribe("status")
             self.assertEqual(device.read(), [("status", b"retained")])
             device.publish("to/frank", b"new")
+        Device(gateway.ports["mqtt"], account, client_id="away").close()  # ends the session that has a will
 
     def test_the_backup_restores_the_account(self) -> None:
         for release in releases(from_level=3):

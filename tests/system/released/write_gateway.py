@@ -7,6 +7,7 @@ from forensics import count_marks
 from gateway_fixture import Gateway
 from mqtt_device import PUBREC, Device
 from processes import suspend, wait_for
+from wills import leave_will
 
 SESSION = {"client_id": "kept", "clean": False, "props": {"session_expiry": 86_400}}
 REQUEST_WITH_KEY = ("POST", "/v1/messages/counter?wait=30", b"5", {"Idempotency-Key": "7"})
@@ -21,6 +22,7 @@ def write_gateway(node: Installation) -> Json:
     gateway.start()
     try:
         Client(gateway, account).request(*REQUEST_WITH_KEY)
+        leave_will(gateway.ports["mqtt"], account, "away", "to/frank", "delayed will", 86_400)
         device = Device(gateway.ports["mqtt"], account, **SESSION)
         device.publish("status", b"retained", retain=True)
         device.subscribe("from/#")
