@@ -65,7 +65,7 @@ std::chrono::milliseconds cluster_watch::step() {
   }));
   if (polled && connection_) {
     refusals_ = 0;
-    check_erasures();
+    check_accounts();
   }
   return poll_period;
 }
@@ -95,6 +95,8 @@ status cluster_watch::poll(client_core::client& node) {
   const bool is_new = std::exchange(subscribed_generation_, generation) != generation;
   if (const auto config = account_->config(); config && is_new)
     connection_->announce_key(*config, node);
+  if (is_new)
+    keys_.begin(accounts_.list());
   const auto notice = (is_new ? node.subscribe({client_core::session_topic}) : node.poll()).and_then([&] {
     return node.next(in(is_new ? notice_delay : std::chrono::milliseconds{}), client_core::session_topic);
   });
@@ -103,13 +105,16 @@ status cluster_watch::poll(client_core::client& node) {
   return node.ack(**notice).and_then([&] { return client_core::check_notice((*notice)->payload); });
 }
 
-void cluster_watch::check_erasures() {
-  if (in({}) < next_erasure_check_)
-    return;
-  next_erasure_check_ = in(cleanup_period);
-  // wrong_format: the cluster has a node of 0.1.0, and cannot erase anybody.
-  if (const auto checked = erasures_.run(*connection_->nodes.current());
-      !checked && checked.error().code != ec::wrong_format) {
+void cluster_watch::check_accounts() {
+  auto& node = *connection_->nodes.current();
+  status checked;
+  if (in({}) >= next_erasure_check_) {
+    next_erasure_check_ = in(cleanup_period);
+    checked = erasures_.run(node);
+  }
+  checked = checked.and_then([&] { return keys_.step(node); });
+  // wrong_format: the cluster has a node of 0.1.0, so it has neither erasure nor encryption keys.
+  if (!checked && checked.error().code != ec::wrong_format) {
     log_warning("cluster_check_failed", {}, log_field("reason", render(checked.error())));
     connection_->nodes.drop();
   }

@@ -1,8 +1,10 @@
 #pragma once
-// Learns what the gateway must know of the cluster even while no account is active: whether it has a quorum, and who
-// was erased. The gateway has no identity of its own, so one thread stays logged in as any of the accounts.
+// Learns what the gateway must know of the cluster even while no account is active: whether it has a quorum, who
+// was erased, and which keys it announces. The gateway has no identity of its own, so one thread stays logged in as any
+// of the accounts.
 
 #include "actors/gateway/erasure_check.hpp"
+#include "actors/gateway/key_check.hpp"
 
 namespace signet::gateway {
 
@@ -23,7 +25,7 @@ private:
   std::chrono::milliseconds step();
   status log_in_and_poll();
   status poll(client_core::client& node);
-  void check_erasures();
+  void check_accounts();
   void note_refusal(const error& why);
   void publish(status result);
 
@@ -31,6 +33,7 @@ private:
   account_directory& accounts_;
   node_access access_;
   erasure_check erasures_;
+  key_check keys_{access_};
   account_handle_ptr account_;
   std::unique_ptr<account_connection> connection_;
   std::uint64_t subscribed_generation_ = 0;

@@ -1,10 +1,11 @@
 """An old backup can announce encryption keys that their devices have deleted. No message is accepted for those alone."""
 import pathlib
+import shutil
 import sys
 import unittest
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / each) for each in ("support", "gateway")]
-from described_http import Client
+from described_http import Client, texts
 from gateway_fixture import Gateway
 from node import javascript
 from operating import Operating
@@ -125,6 +126,48 @@ class StaleKeys(Operating):
         self.order("backup", self.here / "old")
         self.restore_on_day(40, "old")
         self.assert_refused("bob")
+
+    def add_idle_account(self) -> tuple[Gateway, Client]:
+        self.found("a")
+        gateway = Gateway(self.cluster, [self.node.url])
+        self.addCleanup(gateway.shut_down)
+        gateway.add_account("first", "--privacy", "off")  # the gateway stays logged in as this one
+        return gateway, Client(gateway, gateway.add_account("idle"))
+
+    def assert_idle_account_can_receive(self, gateway: Gateway, idle: Client) -> None:
+        start = self.node.replica()["applied_index"] + 1
+        gateway.start()
+        wait_for(
+            "an announcement",
+            lambda: any((each.get("entry") or {}).get("kind") == "reader_named" for each in self.node.log(start)),
+        )
+        self.send("alice", idle.account.permalink, "--privacy", "required", "readable")
+        self.assertEqual(texts(idle.request("GET", "/v1/inbox?wait=30").json["messages"]), ["readable"])
+
+    def test_a_gateway_replaces_the_stale_key_of_an_idle_account(self) -> None:
+        gateway, idle = self.add_idle_account()
+        self.order("backup", self.here / "old")
+        self.restore_on_day(40, "old")
+        self.assert_refused(idle.account.permalink)
+        self.assert_idle_account_can_receive(gateway, idle)
+
+    def test_a_gateway_publishes_the_rolled_back_rotation_of_an_idle_account(self) -> None:
+        gateway, idle = self.add_idle_account()
+        self.order("backup", self.here / "old")
+        self.talk("id", "rotate", "idle", "--home", self.cluster.home / "gateway")
+        self.restore_on_day(0, "old")
+        self.assert_idle_account_can_receive(gateway, idle)
+
+    def test_a_restored_gateway_replaces_a_key_that_is_newer_than_its_backup(self) -> None:
+        gateway, idle = self.add_idle_account()
+        (self.here / "words").touch(0o600)
+        (self.here / "words").write_text("the passphrase of this test")
+        gateway.command("gateway", "backup", "backup", "--passphrase-file", "words")
+        self.run_on_day(31)
+        self.talk("inbox", "--as", "idle", "--home", self.cluster.home / "gateway")
+        shutil.rmtree(self.cluster.home / "gateway")
+        gateway.command("gateway", "restore", "backup", "--passphrase-file", "words")
+        self.assert_idle_account_can_receive(gateway, idle)
 
 
 if __name__ == "__main__":
