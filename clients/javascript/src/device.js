@@ -7,6 +7,7 @@ import { Directory } from './directory.js'
 import { Encryption } from './encryption.js'
 import { SignetError } from './errors.js'
 import { Uploads } from './files/uploads.js'
+import { HeldFiles } from './held-files.js'
 import { Inbox } from './inbox.js'
 import { KeyRequests } from './key-requests.js'
 import { Messenger } from './messenger/messenger.js'
@@ -78,6 +79,7 @@ export class Device {
     await this.self.load()
     this.directory = new Directory(this.state, (news) => this.emit('device', news))
     this.keys = new ReadingKeys(this)
+    this.heldFiles = new HeldFiles(this)
     this.uploads.load()
     this.sender = new Sender(this)
     this.messenger = this.options.messenger ? new Messenger(this) : undefined
@@ -99,7 +101,7 @@ export class Device {
         this.receiver.noteKnown(entry)
         this.#forget()
       },
-      acknowledgeMax: () => this.messenger?.heldFiles.acknowledgeMax ?? Infinity,
+      acknowledgeMax: () => this.heldFiles.acknowledgeMax,
       report: (error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice,
       hasOwnCursor: this.self.isFirstDevice || Boolean(this.self.stored.joined)
@@ -182,6 +184,7 @@ export class Device {
       this.keys.forget(goal.time)
       this.keyRequests.dropOld()
       this.messenger?.caughtUp(goal.time)
+      if (goal.time) this.heldFiles.expire(goal.time)
     })
   }
 

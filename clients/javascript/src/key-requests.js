@@ -66,6 +66,11 @@ export class KeyRequests {
     sender.note(from, note, hasSpace ? headOf(bytes) : undefined)
   }
 
+  /** Whether this message is kept until its key arrives. @param {string} link */
+  isWaiting(link) {
+    return Boolean(this.#device.state.peek(`locked/${link}`))
+  }
+
   /** Sends the key to a device for which the message was meant, or reports the loss. @param {any} note @param {Uint8Array} head @param {Facts} by */
   async answer(note, head, { from, device, fromRemovedDevice }) {
     const { state, self, keys, sender, readers, attachment, clock, unsends, directory } = this.#device
@@ -125,9 +130,11 @@ export class KeyRequests {
 
   /** The message was delivered, erased or unsent. @param {string} link @param {string} [author] if it must be theirs */
   drop(link, author) {
-    const { state } = this.#device
+    const { state, heldFiles } = this.#device
     const row = state.get(`locked/${link}`)
-    if (row && row.facts.from === (author ?? row.facts.from)) state.set({ [`locked/${link}`]: null })
+    if (!row || row.facts.from !== (author ?? row.facts.from)) return
+    state.set({ [`locked/${link}`]: null })
+    heldFiles.releaseLocked(link)
   }
 
   /** Deletes the records of messages that are too old for an answer. The time of a name is updated only once a day. */

@@ -106,7 +106,7 @@ export class Message {
     this.#facts = facts
     Object.assign(this, facts, { time: new Date(facts.time) })
     this.#card = facts.type === fileType ? readCard(facts.bytes) : undefined
-    const onOpened = () => options.present().messenger?.heldFiles.release(facts.link)
+    const onOpened = () => options.present().heldFiles.release(facts.link)
     this.file =
       this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment, onOpened)
   }

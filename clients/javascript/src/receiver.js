@@ -12,7 +12,7 @@ const handlerRetryMs = [500, 60000]
 const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
-const keyRequestedAdvice = 'The client has asked for the key, and delivers the post if a member sends it.'
+const keyRequestedAdvice = 'The client has asked for the key, and delivers the message when it arrives.'
 
 /** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
 function postIn({ toMany, type, bytes }) {
@@ -71,12 +71,13 @@ export class Receiver {
    * @param {import('./message.js').Facts} facts @param {string} reason @param {string} what
    */
   refuse(facts, reason, what) {
-    const { missing, self, state } = this.#device
+    const { missing, self, state, keyRequests } = this.#device
     const { from, position, index, link, group } = facts
     const { old = 0, read = old } = self.stored.joined ?? {}
     if (position > old) {
       missing.add(facts, reason)
-      const advice = group && reason === 'not_for_this_device' ? keyRequestedAdvice : undefined
+      const isRequested = reason === 'not_for_this_device' && (group || keyRequests.isWaiting(link))
+      const advice = isRequested ? keyRequestedAdvice : undefined
       this.#device.report(
         new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group, advice })
       )
@@ -120,7 +121,7 @@ export class Receiver {
 
   /** @param {any} entry */
   async #take(entry) {
-    const { messenger, removals, self, keyRequests } = this.#device
+    const { messenger, removals, self, keyRequests, heldFiles } = this.#device
     if (messenger && entry.position <= self.stored.joined?.handed) return
     messenger?.history.restores.noteDelivery()
     const outside = factsOf(entry)
@@ -134,6 +135,7 @@ export class Receiver {
     } catch (error) {
       if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') return
       if (error.reason === 'not_for_this_device') keyRequests.ask(outside, entry.previous)
+      if (entry.object.file.length > 0 && keyRequests.isWaiting(outside.link)) await heldFiles.holdLocked(outside)
       if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
@@ -155,11 +157,12 @@ export class Receiver {
 
   /** @param {import('./message.js').Facts} [facts] of a message that was missing until its author sent the key */
   async #takeUnlocked(facts) {
-    const { keyRequests, missing, removals } = this.#device
+    const { keyRequests, missing, removals, heldFiles } = this.#device
     if (!facts) return
     const standing = removals.standingOf(facts)
     if (standing === 'after') return
     missing.remove(facts)
+    heldFiles.noteUnlocked(facts)
     await this.#dispatch(facts, standing)
     keyRequests.drop(facts.link)
   }

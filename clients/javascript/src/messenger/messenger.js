@@ -7,7 +7,6 @@ import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
 import { Groups } from './groups.js'
 import { Handover } from './handover.js'
-import { HeldFiles } from './held-files.js'
 import { History } from './history.js'
 import { LateMembers } from './late-members.js'
 import { Marks } from './marks.js'
@@ -44,7 +43,6 @@ export class Messenger {
     this.lateMembers = new LateMembers(device)
     this.handover = new Handover(device)
     this.backlog = new Backlog(device)
-    this.heldFiles = new HeldFiles(device)
   }
 
   /** The sections that a messenger adds to the account snapshot. */
@@ -104,9 +102,7 @@ export class Messenger {
     this.unconfirmed.dropExpired()
     for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
     this.#hasMissedMessages = false
-    if (!time) return
-    this.groups.keys.forget(time)
-    this.heldFiles.expire(time)
+    if (time) this.groups.keys.forget(time)
   }
 
   /** @param {import('../connection.js').Connection} connection */
@@ -169,7 +165,7 @@ export class Messenger {
   async #keepOwn(facts, holdsFile = false) {
     const isNew = !(await this.history.find(facts.link))
     const kept = await this.history.add({ ...facts, isRead: true })
-    if (kept && holdsFile) this.heldFiles.hold(facts)
+    if (kept && holdsFile) this.#device.heldFiles.hold(facts)
     if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
   }
 
@@ -201,15 +197,15 @@ export class Messenger {
     if (await this.unconfirmed.takeRefusal(facts)) return
     const isOwnPost = facts.group && facts.from === self.permalink
     const isOld = position <= (self.stored.joined?.old ?? 0)
-    const isUnacknowledged = this.heldFiles.isUnacknowledged(facts)
+    const isUnacknowledged = this.#device.heldFiles.isUnacknowledged(facts)
     const isNewFile = isUnacknowledged && facts.type === fileType && !(isOwnPost && facts.device === self.key)
-    if (isNewFile) await this.heldFiles.refreshRule()
+    if (isNewFile) await this.#device.heldFiles.refreshRule()
     if (isOwnPost) return this.#keepOwn(facts, isNewFile)
     const kept = await this.history.add({ ...facts, isRead: isOld })
     if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
     if (!kept) return
     if (!isOld) this.marks.note(kept, 'delivered')
-    if (isNewFile) this.heldFiles.hold(facts)
+    if (isNewFile) this.#device.heldFiles.hold(facts)
     await this.backlog.hand(kept)
   }
 

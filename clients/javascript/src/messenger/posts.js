@@ -147,13 +147,13 @@ export class Posts {
     }
   }
 
-  /** The rule for read messages must not delete a file while its post waits for the key. @param {Facts} post */
+  /** The rule for read messages must not delete a file while its post waits for its key or its roster. @param {Facts} post */
   async #holdFile(post) {
-    const { self, messenger } = this.#device
+    const { self, heldFiles } = this.#device
     const isUnreadable = post.position <= self.stored.joined?.old && !this.#isRecoveredWithHistory
-    if (isUnreadable || !messenger.heldFiles.isUnacknowledged(post)) return
-    await messenger.heldFiles.refreshRule()
-    messenger.heldFiles.hold(post)
+    if (isUnreadable || !heldFiles.isUnacknowledged(post)) return
+    await heldFiles.refreshRule()
+    heldFiles.hold(post)
   }
 
   /** The names of the keys that held posts need. @returns {string[]} */
@@ -270,7 +270,7 @@ export class Posts {
 
   /** False: it has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
   async #open(post, wasHeld) {
-    const { receiver, removals, messenger, missing, self } = this.#device
+    const { receiver, removals, messenger, missing, self, heldFiles } = this.#device
     const { groups, history } = messenger
     const { id, number, index, position } = post
     const checked = await this.#check(post, wasHeld)
@@ -294,7 +294,7 @@ export class Posts {
       if (membership && (await groups.takeMembership(membership, outside, standing))) return true
 
       if (!(position <= self.stored.joined?.old)) groups.keys.ask(id, post.key, outside.from)
-      if (groups.rosters.find(id) && entry.object.file.length > 0) await this.#holdFile(outside)
+      if (entry.object.file.length > 0) await this.#holdFile(outside)
       if (groups.rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
       else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')
       return false
@@ -311,6 +311,7 @@ export class Posts {
     const isRoster = isNote && facts.from === ownerOf(id) && readLine(facts.bytes).fields.what === 'roster'
     if (wasMember === 'unknown' && !isRoster) {
       groups.askOwner(id)
+      if (!wasHeld && entry.object.file.length > 0) await this.#holdFile(outside)
       if (!isNote && !(position <= self.stored.joined?.old)) missing.add(outside, 'not_a_member')
       return false
     }
@@ -328,7 +329,7 @@ export class Posts {
       { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },
       isUnproven && ['current', 'proven'].includes(standing) ? 'before' : standing
     )
-    if (wasHeld && !(await history.find(facts.link))) messenger.heldFiles.release(facts.link)
+    if (wasHeld && !(await history.find(facts.link))) heldFiles.release(facts.link)
     return true
   }
 }

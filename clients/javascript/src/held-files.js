@@ -1,18 +1,20 @@
-import { earliest, hasPassed } from '../clock.js'
-import { dayMs } from '../values.js'
+import { earliest, hasPassed } from './clock.js'
+import { dayMs } from './values.js'
 
 const holdMsDefault = 30 * dayMs
 
 /**
  * A rule for read messages deletes a file some time after its message was acknowledged. So the acknowledgement stops before the first
- * file that has not been opened. Durable: `heldfile/LINK`: {position, since}.
+ * file that has not been opened. Durable: `heldfile/LINK`, or `heldfile/locked LINK` while the message waits for its key: {position, since}.
  */
 export class HeldFiles {
   #device
   /** Link → position. @type {Map<string, number>} */
   #positions
+  /** The last message that was opened late: the position of its key, and its own. @type {{ at: number, from?: number } | undefined} */
+  #unlocked
 
-  /** @param {import('../device.js').Device} device */
+  /** @param {import('./device.js').Device} device */
   constructor(device) {
     this.#device = device
     this.#positions = new Map(device.state.under('heldfile/').map(([link, { position }]) => [link, position]))
@@ -28,7 +30,7 @@ export class HeldFiles {
     return max
   }
 
-  /** A recovered device also holds the earlier files that no device has acknowledged. @param {import('../message.js').Facts} facts */
+  /** A recovered device also holds the earlier files that no device has acknowledged. @param {import('./message.js').Facts} facts */
   isUnacknowledged({ position }) {
     const { old = 0, read = old } = this.#device.self.stored.joined ?? {}
     return position > Math.min(old, read)
@@ -41,13 +43,30 @@ export class HeldFiles {
     if (inbox.begun > readers.inboxEnd) await readers.refresh(await attachment.attached(), [])
   }
 
-  /** @param {import('../message.js').Facts} facts of a message with a file */
+  /** @param {import('./message.js').Facts} facts of a message with a file */
   hold({ link, position }) {
     const { state, inbox, clock } = this.#device
     if (this.#holdMs === 0) return
+    const original = position === this.#unlocked?.at ? this.#unlocked.from : this.#positions.get(link)
     // After a restore of the cluster, the positions that the app sees are above those of the inbox.
-    this.#positions.set(link, Math.min(position, inbox.begun))
+    this.#positions.set(link, Math.min(original ?? position, position, inbox.begun))
     state.set({ [`heldfile/${link}`]: { position: this.#positions.get(link), since: clock.times } })
+  }
+
+  /** For a message whose key has been requested from its author. @param {import('./message.js').Facts} facts */
+  async holdLocked({ link, position }) {
+    await this.refreshRule()
+    this.hold({ link: `locked ${link}`, position })
+  }
+
+  /** That message is delivered at the position of its key, but its file depends on its own. @param {import('./message.js').Facts} facts */
+  noteUnlocked({ link, position }) {
+    this.#unlocked = { at: position, from: this.#positions.get(`locked ${link}`) }
+  }
+
+  /** @param {string} link */
+  releaseLocked(link) {
+    this.release(`locked ${link}`)
   }
 
   /** The file was opened, or its message is deleted. @param {string} link */
@@ -57,7 +76,7 @@ export class HeldFiles {
     this.#device.inbox?.acknowledgeMore()
   }
 
-  /** @param {import('../clock.js').Times} time */
+  /** @param {import('./clock.js').Times} time */
   expire(time) {
     for (const [link, { since }] of this.#device.state.under('heldfile/'))
       if (hasPassed(earliest(since, time), this.#holdMs, time)) this.release(link)
