@@ -11,10 +11,12 @@ result<bool> needs_announcement(const client_core::own_identity& who, client_cor
     const nlohmann::json& fields = answer.fields;
     const auto& person = fields.at("people").at(0);
     const wall_ms stale_before{fields.value("stale_before_ms", std::uint64_t{0})};
+    const auto step_min = fields.value("restored_ms", std::uint64_t{0});
     const auto keys = client_core::load_reading_keys(who, node.node().cluster);
     const auto is_current = [&](const nlohmann::json& text) {
       const auto record = parse_reader(from_base64url(text.get<std::string>()).value_or(bytes{}));
-      return record && keys && !keys->empty() && record->key == keys->back().key && record->time >= stale_before;
+      return record && keys && !keys->empty() && record->key == keys->back().key && record->time >= stale_before &&
+             record->step >= step_min;
     };
     const auto versions = person.at("versions").size();
     const auto& records = person.at("records");

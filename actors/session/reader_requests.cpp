@@ -56,6 +56,8 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
   out["acknowledged"] = value(storage::read_cursor(txn, request.who, request.device));
   out["inbox_read"] = value(furthest_cursor(txn, request.who));
   out["read_ttl_s"] = storage::read_retention(txn).rules.read;
+  if (const auto time = storage::last_restore_time(txn, now); time != wall_ms{})
+    out["restored_ms"] = value(time);
   if (const auto time = storage::keys_stale_before(txn, now); time != wall_ms{})
     out["stale_before_ms"] = value(time);
   if (request.has("since")) {

@@ -94,10 +94,11 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
   const auto files = reading_key_files(who, cluster);
   // Senders infer the age of the key from this time, so a rotation of the signing key must not renew it.
   const auto time = reads && !files.empty() ? std::min(wall_ms{files.rbegin()->first}, now) : now;
-  if (record.step == 0 || record.key != *key)
-    record = signed_by(
-        *device, cluster,
-        {who.who(), device->public_half(), record.step + 1, time, reads ? reader_record::reads_boxes : 0, *key});
+  // Senders may remember an announcement that both this home and the cluster have lost.
+  const auto step = std::max(record.step + 1, found->step_min);
+  if (record.step == 0 || record.step < found->step_min || record.key != *key)
+    record = signed_by(*device, cluster,
+                       {who.who(), device->public_half(), step, time, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
     if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
       return tl::make_unexpected(published.error());

@@ -21,6 +21,8 @@ status ask_for_readers(const home& where, client& node, const permalink& whose, 
   out.acknowledged = inbox_position{answer->fields.value("acknowledged", std::uint64_t{0})};
   out.cluster_time_ms = answer->fields.value("time_ms", std::uint64_t{0});
   out.stale_before = wall_ms{answer->fields.value("stale_before_ms", std::uint64_t{0})};
+  constexpr std::uint64_t time_ms_max = 1ULL << 48; // so that a node cannot use up the steps
+  out.step_min = std::min(answer->fields.value("restored_ms", std::uint64_t{0}), time_ms_max);
   out.is_bot = person.at("bot") == true;
   for (const auto& raw : octets_in(person.at("records")))
     if (const auto record = parse_reader(raw); record && record->who == whose && verify(*record, node.node().cluster))

@@ -20,7 +20,8 @@ struct readers_found {
   inbox_position inbox_end{};        ///< of who asks
   inbox_position acknowledged{};     ///< by the device that asks
   std::uint64_t cluster_time_ms = 0; ///< 0: the node runs 0.2.0, which does not tell it
-  wall_ms stale_before{}; ///< a restore may have brought back deleted keys that were announced before this time
+  wall_ms stale_before{};     ///< a restore may have brought back deleted keys that were announced before this time
+  std::uint64_t step_min = 0; ///< above the step of any announcement that a restore has rolled back
   public_key recovery_key{};
 };
 /// Asks the node. What was seen before counts, whatever it says.

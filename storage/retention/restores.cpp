@@ -65,6 +65,13 @@ std::optional<wall_ms> backup_time_in(std::string_view detail) {
   return parsed.ec == std::errc{} ? std::optional{wall_ms{time_ms}} : std::nullopt;
 }
 
+wall_ms last_restore_time(const read_txn& txn, wall_ms now) {
+  if (is_restore_unrecorded(txn))
+    return now;
+  const auto newest = find_newest_event(txn, security_kind::restore);
+  return newest ? newest->event.time : wall_ms{};
+}
+
 wall_ms keys_stale_before(const read_txn& txn, wall_ms now) {
   const auto restore_ms = value(last_rollback_longer_than(txn, reading_key_grace_ms, now));
   return wall_ms{restore_ms - std::min(restore_ms, reading_key_life_ms + reading_key_grace_ms)};

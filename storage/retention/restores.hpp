@@ -13,6 +13,8 @@ security_event make_restore_event(const read_txn& txn);
 /// The time of the backup's last entry, if the detail of a restore event gives it.
 std::optional<wall_ms> backup_time_in(std::string_view detail);
 
+/// 0: the cluster has never been restored.
+wall_ms last_restore_time(const read_txn& txn, wall_ms now);
 /// A key announcement from before this time may name a key that its device deleted in a period that a restore has
 /// rolled back. Such a device announces a newer key when it connects. 0: no restore has rolled back enough.
 wall_ms keys_stale_before(const read_txn& txn, wall_ms now);

@@ -128,13 +128,14 @@ export class KeyRequests {
     return { ...facts, ...contents, private: true, fromRemovedDevice, position }
   }
 
-  /** The message was delivered, erased or unsent. @param {string} link @param {string} [author] if it must be theirs */
+  /** The message was delivered, erased or unsent. @param {string} link @param {string} [author] who has unsent it */
   drop(link, author) {
-    const { state, heldFiles } = this.#device
+    const { state, heldFiles, missing } = this.#device
     const row = state.get(`locked/${link}`)
     if (!row || row.facts.from !== (author ?? row.facts.from)) return
     state.set({ [`locked/${link}`]: null })
     heldFiles.releaseLocked(link)
+    if (author) missing.remove(row.facts)
   }
 
   /** Deletes the records of messages that are too old for an answer. The time of a name is updated only once a day. */

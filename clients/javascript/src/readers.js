@@ -5,6 +5,8 @@ import { dayMs, inTurn, isHexId } from './values.js'
 
 /** Of people, and of lanes, in one request. */
 const askedMax = 100
+/** So that a node cannot use up the steps of a device. */
+const timeMsMax = 2 ** 48
 
 /** With which keys people read (docs/protocol.md, 16.1). What was seen once counts, whatever a node says later. */
 export class Readers {
@@ -21,6 +23,8 @@ export class Readers {
   deletesRead = false
   /** A restore may have brought back deleted keys that were announced before this time. */
   #staleBefore = 0
+  /** Above the step of any announcement that a restore has rolled back. */
+  stepMin = 0
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
@@ -130,17 +134,22 @@ export class Readers {
   }
 
   #take(connection, asked, answer, unasked, tails) {
-    const { index, changed, people = [], lanes, inbox_end: end } = answer
+    const { index, people = [], lanes, inbox_end: end, restored_ms: restoredMs = 0 } = answer
     const { state, clock, directory } = this.#device
-    if (![index, end].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
+    if (![index, end, restoredMs].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
       throw new Error('something is missing')
     Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
     this.#staleBefore = answer.stale_before_ms ?? 0
+    this.stepMin = Math.min(restoredMs, timeMsMax)
     clock.hear(answer.time_ms)
+    // A restored cluster uses log indexes again, so its list of changes can be incomplete.
+    const isRestored = restoredMs !== (state.peek('restoredMs') ?? 0)
+    const changed = isRestored ? 'all' : answer.changed
     for (const [who, known] of changed.length > 0 ? state.under('readers/') : []) {
       if (changed === 'all' || changed.includes(who.slice(0, 8))) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
     }
     if (changed.length > 0) state.set({ since: index })
+    if (isRestored) state.set({ restoredMs })
     people.forEach((person, i) => {
       if (directory.isOvertaken(asked.people[i], person.versions, asked.before[i])) return
       unasked.delete(asked.people[i])

@@ -88,6 +88,12 @@ export class ReadingKeys {
         await state.save({ reading: [...this.#all, newest] })
         this.#load()
       }
+      // Senders may remember an announcement that both this store and the cluster have lost.
+      const step = Math.max(standing?.step ?? 0, readers.stepMin)
+      if (newest.step < step) {
+        newest = { ...newest, step }
+        await state.save({ reading: [...this.#all.slice(0, -1), newest] })
+      }
       if (shown[self.key] !== newest.step)
         await this.publish(connection, self.pair, this.pairs.at(-1), newest.step, newest.made)
       const older = this.#all

@@ -12,7 +12,8 @@ const handlerRetryMs = [500, 60000]
 const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
-const keyRequestedAdvice = 'The client has asked for the key, and delivers the message when it arrives.'
+const keyRequestedAdvice =
+  'The client has asked for the key, and delivers the message if it gets it. If the message stays in me.missing, ask the author to send it again.'
 
 /** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
 function postIn({ toMany, type, bytes }) {

@@ -92,7 +92,7 @@ for (const messenger of [true, false]) {
     await author.send(reader.permalink, 'last')
     await until(() => shown.includes('last'))
     assert.deepEqual(shown, ['last'])
-    if (messenger) assert.deepEqual(state.under('locked/'), [])
+    if (messenger) assert.deepEqual([state.under('locked/'), reader.missing], [[], []])
   })
 }
 

@@ -307,6 +307,24 @@ for (const messenger of [true, false]) {
   })
 }
 
+test('a sender stops using a key that both its device and the cluster have lost', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const store = memoryStore()
+  const [author, lost] = [await open({ marks: false }), await open({ store, marks: false })]
+  await author.send(lost.permalink, 'kept')
+  await has(lost, 'kept')
+  const backup = await backupOf(store)
+  backUp()
+  await lost.renewKey()
+  await author.send(lost.permalink, 'for the lost key')
+  await lost.close()
+  await restore()
+  const restored = await open({ store: backup, marks: false })
+  await restored.send(restored.permalink, 'follows the announcement')
+  await author.send(restored.permalink, 'new')
+  await has(restored, 'new')
+})
+
 test('a recovery with history reads the posts that follow a restore', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore()]

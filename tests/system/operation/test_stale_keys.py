@@ -158,15 +158,28 @@ class StaleKeys(Operating):
         self.restore_on_day(0, "old")
         self.assert_idle_account_can_receive(gateway, idle)
 
-    def test_a_restored_gateway_replaces_a_key_that_is_newer_than_its_backup(self) -> None:
-        gateway, idle = self.add_idle_account()
+    def restore_gateway_without_its_newest_key(self, gateway: Gateway, idle: Client) -> None:
         (self.here / "words").touch(0o600)
         (self.here / "words").write_text("the passphrase of this test")
         gateway.command("gateway", "backup", "backup", "--passphrase-file", "words")
         self.run_on_day(31)
         self.talk("inbox", "--as", "idle", "--home", self.cluster.home / "gateway")
+        self.send("alice", idle.account.permalink, "Alice learns the newest key")
+        self.talk("inbox", "--as", "idle", "--home", self.cluster.home / "gateway")
         shutil.rmtree(self.cluster.home / "gateway")
         gateway.command("gateway", "restore", "backup", "--passphrase-file", "words")
+
+    def test_a_restored_gateway_replaces_a_key_that_is_newer_than_its_backup(self) -> None:
+        gateway, idle = self.add_idle_account()
+        self.restore_gateway_without_its_newest_key(gateway, idle)
+        self.assert_idle_account_can_receive(gateway, idle)
+
+    def test_a_sender_stops_using_a_key_that_both_the_gateway_and_the_cluster_have_lost(self) -> None:
+        gateway, idle = self.add_idle_account()
+        self.order("backup", self.here / "old")
+        self.restore_gateway_without_its_newest_key(gateway, idle)
+        self.restore_on_day(31, "old")
+        self.talk("id", "rotate", "alice")  # so that she resends nothing
         self.assert_idle_account_can_receive(gateway, idle)
 
 

@@ -58,6 +58,7 @@ const commands = {
     await me.erase(location)
   },
   emptyInbox: () => me.emptyInbox(),
+  renewKey: () => me.renewKey(),
   async invite() {
     return { identity: await me.addDevice() }
   },

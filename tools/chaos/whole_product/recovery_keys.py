@@ -29,7 +29,7 @@ class UnmodelledMessenger(App):
     def check_history(self, *expected: str) -> None:
         texts = (self.ask("history") or {}).get("texts", [])
         if missing := [each for each in expected if each not in texts]:
-            raise Finding("lost/recovery-key", f"the history of {self.name} lacks '{missing[0]}'")
+            raise Finding("lost/history", f"the history of {self.name} lacks '{missing[0]}'")
 
 
 def deliver(env: Environment, reader: UnmodelledMessenger, text: str) -> None:

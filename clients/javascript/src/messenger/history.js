@@ -197,7 +197,7 @@ export class History {
     const { link, chat } = stored
     this.#rows.delete(stored)
     this.#device.state.shred({ [`aside/${link}`]: null })
-    this.#device.heldFiles.release(link)
+    this.#device.heldFiles?.release(link)
     this.#device.emit('deleted', { link, chat, reason })
   }
 

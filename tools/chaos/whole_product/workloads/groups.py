@@ -1,7 +1,7 @@
 """Posts in a private group of messengers, while its members change and one of them recovers from the loss of her device."""
 import random
 
-from .. import recovery_keys
+from .. import recovery_keys, restored_device
 from ..environment import Environment
 from ..private_group import PrivateGroup
 
@@ -24,4 +24,5 @@ def check(env: Environment) -> None:
     group: PrivateGroup = env.state["groups"]
     env.eventually(group.check_unsent, 70)
     recovery_keys.after_operation(env)
+    restored_device.after_operation(env)
     group.may_change = True
