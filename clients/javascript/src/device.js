@@ -19,6 +19,7 @@ import { Receiver } from './receiver.js'
 import { RecoveryReader } from './recovery-reader.js'
 import { Removals } from './removals.js'
 import { Resends } from './resends.js'
+import { ReusedNumbers } from './reused-numbers.js'
 import { Self } from './self.js'
 import { Sender } from './sender.js'
 import { Signals } from './signals.js'
@@ -63,6 +64,7 @@ export class Device {
     this.keyRequests = new KeyRequests(this)
     this.removals = new Removals(this)
     this.resends = new Resends(this)
+    this.reusedNumbers = new ReusedNumbers(this)
     this.unsends = new Unsends(this)
     this.missing = new Missing(this)
     this.attachment = new Attachment(this)

@@ -256,6 +256,7 @@ export class Sender {
     const floor = state.get(`healed/${to}`)
     const found = tail ? this.#outbox.meet(to, tail, floor) : {}
     if (found) this.#met.add(to)
+    if (found && tail) this.#device.reusedNumbers.check(to, tail)
     if (found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#device.emit('healed', { to })
@@ -366,6 +367,7 @@ export class Sender {
     for (const [to, tail] of tails) {
       const resumed = this.#outbox.resume(to, tail)
       if (!resumed) continue
+      this.#device.reusedNumbers.add(to, tail.n + 1, this.#device.state.get(`lane/${to}`).n)
       await this.#device.state.save(resumed.changes)
       this.#device.report(resumed.error)
     }

@@ -1,6 +1,6 @@
 // What the tests of restores and of the removal of the room bot share.
 import { once } from 'node:events'
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs'
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { rowsOf } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
@@ -23,6 +23,7 @@ export async function start(t) {
       await node.kill()
       const list = node.path('erasures')
       if (withErasures) writeFileSync(list, node.signet(['retention', 'erasures', '--data', data]))
+      rmSync(node.path('old'), { recursive: true, force: true })
       renameSync(data, node.path('old'))
       mkdirSync(data, { mode: 0o700 })
       renameSync(node.path('old/keys'), `${data}/keys`)

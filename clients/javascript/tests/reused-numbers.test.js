@@ -1,0 +1,34 @@
+// An operator restores an older backup, and then a newer one.
+import assert from 'node:assert/strict'
+import { renameSync } from 'node:fs'
+import { test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { closeWhenProved, start } from './restores.js'
+
+test('the messages between two restores are reported, whether the lane is shorter, as long or longer', async (t) => {
+  const { node, open, errors, backUp, restore } = await start(t)
+  const readers = await Promise.all([0, 1, 2, 3].map(() => open({ messenger: false })))
+  await Promise.all(readers.map((each) => each.close()))
+  const store = memoryStore()
+  /** Sends so many messages to each reader. Returns, for each, the first range that is reported as lost. */
+  async function send(counts) {
+    errors.length = 0
+    const author = await open({ store, messenger: false })
+    const recipients = readers.flatMap(({ permalink }, i) => Array(counts[i]).fill(permalink))
+    await Promise.all(recipients.map((to) => author.send(to, 'text')))
+    await closeWhenProved([author], [store])
+    const gaps = readers.map(({ permalink }) => errors.find(({ code, to }) => code === 'gap' && to === permalink))
+    return gaps.map((gap) => gap?.what.match(/n = (\d+ to \d+)/)[1] ?? 'none')
+  }
+
+  await send([1, 1, 1, 1])
+  backUp()
+  await send([2, 2, 2, 2])
+  node.signet(['backup', node.path('newer'), '--data', node.path('data'), '--clear'])
+  await restore()
+  assert.deepEqual(await send([0, 1, 2, 3]), ['none', '2 to 3', '2 to 3', '2 to 3'])
+  renameSync(node.path('newer'), node.path('backup'))
+  await restore()
+  assert.deepEqual(await send([1, 1, 1, 1]), ['none', '2 to 2', '2 to 3', '2 to 4'])
+  assert.deepEqual(await send([1, 1, 1, 1]), ['none', 'none', 'none', 'none'])
+})
