@@ -63,6 +63,8 @@ public:
   virtual wall_ms watches_until(const permalink& who) = 0;
   /// Whether an identity that is not published yet would be let in.
   virtual bool admits(const permalink&, const digest& /* invitation */, wall_ms) { return true; }
+  /// Also if a restore has erased the identity without ever having it.
+  virtual bool is_banned(const permalink&) { return false; }
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
   /// As storage::resolve_erasure.
   virtual tl::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }

@@ -156,7 +156,8 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
 
 proof_attempt::next proof_attempt::hand_in(proven who, const means& with) {
   const auto& key = who.key;
-  if (!with.reads.admits(key.identity, who.invitation, with.now.wall))  // who shows no word guesses none
+  // A ban is told only once the identity has shown that this key is its own.
+  if (!with.reads.is_banned(key.identity) && !with.reads.admits(key.identity, who.invitation, with.now.wall))  // who shows no word guesses none
     return who.invitation.is_zero() ? refuse_blameless(name(ec::not_invited), key.identity, key.device)
                                     : refuse(name(ec::not_invited), key.identity, key.device);
   if (!with.gate.may_create_identity(with.now.steady))
@@ -164,12 +165,14 @@ proof_attempt::next proof_attempt::hand_in(proven who, const means& with) {
   return task::open_identity{newcomer_.emplace(std::move(who)).identity};
 }
 
-proof_verdict proof_attempt::judge_identity(const signature_findings& found) {
+proof_verdict proof_attempt::judge_identity(const signature_findings& found, const means& with) {
   const auto& key = newcomer_->key;
   if (!found.identity)
     return refuse("malformed_identity", key.identity, key.device);
   if (found.identity->permalink() != key.identity || !found.identity->has(key.device, key_purpose::sign))
     return refuse("foreign_identity", key.identity, key.device);
+  if (with.reads.is_banned(key.identity))
+    return refuse_blameless(name(ec::banned), key.identity, key.device);
   return std::move(*newcomer_);
 }
 
@@ -182,7 +185,7 @@ signature_task proof_attempt::first_task() const {
 
 proof_attempt::next proof_attempt::go_on(const signature_findings& found, const means& with) {
   if (newcomer_)
-    return judge_identity(found);
+    return judge_identity(found, with);
   return std::visit([&](auto& it) { return judge(it, found, with); }, how_);
 }
 

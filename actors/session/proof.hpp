@@ -87,7 +87,7 @@ private:
   next judge(by_login& it, const signature_findings& found, const means& with);
   next judge(by_token& it, const signature_findings& found, const means& with);
   next hand_in(proven who, const means& with);
-  proof_verdict judge_identity(const signature_findings& found);
+  proof_verdict judge_identity(const signature_findings& found, const means& with);
   std::variant<by_login, by_token> how_;
   std::optional<proven> newcomer_;  // the proof holds; what is looked at now is the identity
 };

@@ -72,6 +72,8 @@ bool stored_reads::admits(const permalink& who, const digest& invitation, wall_m
   return storage::judge_newcomer(txn(), who, invitation, now) != storage::entrance::refused;
 }
 
+bool stored_reads::is_banned(const permalink& who) { return storage::read_person(txn(), who).banned; }
+
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 
 tl::expected<std::optional<retention_command>, ec> stored_reads::settle(retention_command command) { return storage::resolve_erasure(txn(), std::move(command)); }

@@ -29,6 +29,7 @@ public:
   std::optional<permalink> owner_of(const signet::link& version) override;
   wall_ms watches_until(const permalink& who) override;
   bool admits(const permalink& who, const digest& invitation, wall_ms now) override;
+  bool is_banned(const permalink& who) override;
   std::vector<voucher> vouchers(wall_ms now) override;
   tl::expected<std::optional<retention_command>, ec> settle(retention_command command) override;
   bool is_spent(const public_key& device, const token_nonce& nonce) override;

@@ -201,7 +201,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
       return fail(ec::banned, who.name + " at " + options.url + "; ask its operator");
     if (said.props.find_text(mqtt::property_id::reason_string) == name(ec::not_invited))
       return fail(ec::not_invited, options.invitation.empty()
-                                     ? who.name + " is not a member, or was erased; " + options.advice.uninvited
+                                     ? who.name + " is not a member; " + options.advice.uninvited
                                      : "the invitation is mistyped, used up or expired, or the cluster is closed; ask its operator");
     if (said.code == mqtt::reason_code::use_another_server)
       return fail(ec::not_authorized, "the node at " + options.url + " has no quorum (use_another_server); use another node, or retry when a "
@@ -280,6 +280,8 @@ result<std::unique_ptr<client>> client::open_with_earlier_keys(const home& where
   };
   for (auto k = who.versions.size() - 1; k-- > 0;) {
     auto with_older = open_as(k);
+    if (!with_older && with_older.error().code == ec::banned)
+      return with_older;
     if (!with_older)
       continue;
     const bool lacks_several = k + 2 < who.versions.size();

@@ -101,7 +101,7 @@ private:
   client(client_options options);
   static result<std::unique_ptr<client>> open(const home& where, const own_identity& who, const client_options& options,
                                               const signing_key& key, bool hand_in, bool probe_only);
-  /// Returns `denial` if no earlier key can log in.
+  /// Returns `denial` if no earlier key can log in, unless the identity is banned.
   static result<std::unique_ptr<client>> open_with_earlier_keys(const home& where, const own_identity& who, const client_options& options,
                                                                 const signing_key& newest, bool known, const error& denial);
   status send(const mqtt::packet& what);

@@ -137,12 +137,12 @@ class ClusterFaults(FaultTest):
         self.administer("backup", name)
         return self.node.directory / name
 
-    def restore(self, backup: pathlib.Path) -> None:
+    def restore(self, backup: pathlib.Path, *options: object) -> None:
         self.node.kill()
         for each in self.node.data.iterdir():
             if each.name != "keys":
                 shutil.rmtree(each) if each.is_dir() else each.unlink()
-        self.administer("restore", backup)
+        self.administer("restore", backup, *options)
         self.node.start()
 
     def restore_and_check_erasures(self, backup: pathlib.Path, erased: Client) -> None:
@@ -152,6 +152,21 @@ class ClusterFaults(FaultTest):
         self.administer("member", "erase", erased.account.permalink)
         self.gateway.start()
         self.gateway.wait_for_log("account_erased", erased.account.name)
+
+    def test_a_listed_erasure_reaches_an_account_that_is_newer_than_the_backup(self) -> None:
+        self.client()  # the gateway can still log in as this one
+        backup, listed = self.back_up("without the erased accounts"), self.node.directory / "erasures.json"
+        erased = [self.client(), self.client()]
+        self.gateway.stop()
+        self.gateway.talk("id", "rotate", erased[1].account.name, "--home", self.node.home / "gateway")
+        for each in erased:
+            self.administer("member", "erase", each.account.permalink)
+        listed.write_text(self.node.signet("retention", "erasures", "--data", self.node.data).stdout)
+        self.restore(backup, "--erasures", listed)
+        self.gateway.start()
+        for each in erased:
+            self.gateway.wait_for_log("account_erased", each.account.name)
+            self.gateway.command("gateway", "remove", each.account.name)
 
     def test_publishers_wait_while_the_node_is_away(self) -> None:
         client, payloads = self.client(), [b"%04d" % number * 1_000 for number in range(600)]
