@@ -324,7 +324,7 @@ export class Sender {
           if (error && message.isLast) this.#device.messenger?.groups.repeatLeave(message.group)
           if (error?.code === 'file_missing') this.#device.messenger?.lateMembers.forwardWithoutFile(message)
         }
-        await this.#noteResent(batch, receipt)
+        await this.#noteResent(connection, batch, receipt)
         await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
         for (const error of untrue) this.#device.report(error)
         for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
@@ -344,7 +344,7 @@ export class Sender {
   }
 
   /** A message that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
-  async #noteResent({ messages }, { outcomes }) {
+  async #noteResent(connection, { messages }, { outcomes }) {
     const { resends, messenger } = this.#device
     for (const [i, { message, n, link: bytes }] of messages.entries()) {
       const { code, index } = outcomes[i] ?? {}
@@ -353,8 +353,12 @@ export class Sender {
       if (isAgain || message.isOfEarlierRun) messenger?.lateMembers.noteLateRequest(message)
       if (!(isAgain || message.replaces)) continue
       const link = hex(bytes)
-      const hasMoved = code === 'accepted' || link !== message.link
-      if (message.group && isAgain && hasMoved) messenger?.unconfirmed.addResent(message, { link, index, n })
+      // If the receipt of the resend was lost, the message is a duplicate at its new index.
+      const hasMoved = code === 'accepted' || link !== message.link || (index > 0 && index !== message.index)
+      if (messenger && message.group && isAgain) {
+        if (hasMoved) messenger.unconfirmed.addResent(message, { link, index, n })
+        this.#device.onTheSide(connection, messenger.lateMembers.reportAbsent(connection, message))
+      }
       if (isAgain && !message.isQuiet) await resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces
       if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })

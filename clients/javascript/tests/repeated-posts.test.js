@@ -58,3 +58,21 @@ for (const unsender of ['author', 'laptop']) {
     await until(() => devices.every((each) => each.history(id).length === 0))
   })
 }
+
+test('the author of a resent post is told of a member whose identity the restore has lost', async (t) => {
+  const { open, errors, backUp, restore } = await start(t)
+  t.mock.method(Prover.prototype, 'ask', () => {})
+  const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
+  const { id } = await owner.createGroup('Care', [anna.permalink])
+  backUp()
+  const newcomer = await open({ marks: false })
+  await owner.changeGroup(id, { add: [newcomer.permalink] })
+  await newcomer.close()
+  await owner.send(id, 'rolled back', { tag: 'resent' })
+  await has(owner, 'rolled back')
+  await restore()
+  await owner.send(id, 'new')
+  const gaps = () => errors.filter(({ code, group }) => code === 'gap' && group === id).map(({ to, tag }) => [to, tag])
+  await until(() => gaps().length > 0)
+  assert.deepEqual(gaps(), [[newcomer.permalink, 'resent']])
+})

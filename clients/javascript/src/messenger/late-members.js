@@ -1,6 +1,7 @@
 // docs/protocol.md, section 17.3: what the owner of a group forwards after a restore.
 import { unbase64 } from '../crypto.js'
 import { readDelivery } from '../envelope.js'
+import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { attempt, isHexId, readLine, textOf } from '../values.js'
 import { isIn, membersOf, ownerOf } from './rosters.js'
@@ -69,6 +70,25 @@ export class LateMembers {
       // This device may not know yet that it has been added again, so the owner decides.
       state.set({ [`leftLate/${id}`]: true })
       sender.note(ownerOf(id), { what: 'who', group: id, isRefused: true, hasLeft: true })
+    }
+  }
+
+  /**
+   * This post was accepted again after a restore, and has no second outcome. Neither the room nor the owner can forward it to a member
+   * whose identity the restore has lost.
+   * @param {import('../connection.js').Connection} connection @param {any} message of the outbox
+   */
+  async reportAbsent(connection, { group, tag, link, unreadableOn = [], isQuiet, isErased }) {
+    if (isQuiet || isErased) return
+    const { readers, messenger } = this.#device
+    const members = membersOf(messenger.groups.rosters.find(group))
+    await readers.refresh(connection, members)
+    for (const to of members) {
+      const { isAbsent, able } = readers.of(to)
+      if (!isAbsent || able.every((device) => unreadableOn.includes(device))) continue
+      const what = `A post that was sent again after a restore cannot reach ${to}, whom the cluster does not know`
+      const advice = 'Unless that member has read it or was erased, send it again once they have connected.'
+      this.#device.report(new SignetError('gap', what, { group, to, tag, link, advice }))
     }
   }
 
