@@ -113,7 +113,9 @@ test('a queued message and a queued post are encrypted for the recipients as the
   const found = await open({ recoveryKey })
   await found.removeDevice(anna.device)
   await found.changeGroup(id, { remove: [ben.permalink] })
-  await until(() => ben.groups.length === 0)
+  // Ben is told directly, but the author learns of the removal from the room, which forwards the owner's posts in order.
+  await found.send(id, 'behind the removal')
+  await Promise.all([has(found, 'behind the removal'), until(() => ben.groups.length === 0)])
   const said = t.mock.method(Posts.prototype, 'take').mock
   await open({ store: store.disk })
   await Promise.all([has(found, 'result'), has(found, 'late post')])
