@@ -9,14 +9,39 @@ namespace {
 constexpr std::array<std::string_view, 4> ways_to_read{"unknown", "signet", "stock client", "no key"};
 
 /// By the time at which they were made.
-std::map<std::uint64_t, std::filesystem::path> reading_key_files(const own_identity& who, const cluster_id& cluster) {
-  std::map<std::uint64_t, std::filesystem::path> out;
+using key_files = std::map<std::uint64_t, std::filesystem::path>;
+
+std::map<cluster_id, key_files> key_files_by_cluster(const own_identity& who) {
+  std::map<cluster_id, key_files> out;
   std::error_code none;
-  for (const auto& each : std::filesystem::directory_iterator(who.directory / "reading", none))
-    if (const auto name = each.path().filename().string();
-        name.starts_with(cluster.hex() + "-") && !each.path().has_extension())
-      out[std::strtoull(name.c_str() + name.find('-') + 1, nullptr, 10)] = each.path();
+  for (const auto& each : std::filesystem::directory_iterator(who.directory / "reading", none)) {
+    const auto name = each.path().filename().string();
+    const auto dash = name.find('-');
+    const auto cluster = cluster_id::parse(name.substr(0, dash));
+    if (cluster && dash != std::string::npos && !each.path().has_extension())
+      out[*cluster][std::strtoull(name.c_str() + dash + 1, nullptr, 10)] = each.path();
+  }
   return out;
+}
+
+key_files reading_key_files(const own_identity& who, const cluster_id& cluster) {
+  return key_files_by_cluster(who)[cluster];
+}
+
+/// The new key sorts after all `existing` ones, even if a clock was set back.
+result<reading_key> make_reading_key(const own_identity& who, const cluster_id& cluster, const key_files& existing,
+                                     std::uint64_t now) {
+  const auto made = std::max(now, existing.empty() ? 1 : existing.rbegin()->first + 1);
+  secret_bytes secret{reading_key::size};
+  system_random().fill(secret.span());
+  std::error_code told_below;
+  std::filesystem::create_directory(who.directory / "reading", told_below);
+  return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(made)), secret.view())
+      .map([&] { return reading_secret{std::move(secret)}.key; });
+}
+
+std::uint64_t cluster_time_or_local(const readers_found& found) {
+  return found.cluster_time_ms != 0 ? found.cluster_time_ms : value(system_clock().wall());
 }
 
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
@@ -52,13 +77,7 @@ result<reading_key> current_reading_key(const own_identity& who, const cluster_i
   if (!keys->empty() && now < made + reading_key_life_ms &&
       (keys->back().key == standing.key || made > value(standing.time)))
     return keys->back().key;
-  secret_bytes secret{reading_key::size};
-  system_random().fill(secret.span());
-  std::error_code told_below;
-  std::filesystem::create_directory(who.directory / "reading", told_below);
-  return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(std::max(now, made + 1))),
-                           secret.view())
-      .map([&] { return reading_secret{std::move(secret)}.key; });
+  return make_reading_key(who, cluster, files, now);
 }
 
 } // namespace
@@ -86,13 +105,12 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
     return found.map([](const readers_found&) {});
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
-  const auto local_ms = value(system_clock().wall());
-  const wall_ms now{found->cluster_time_ms != 0 ? found->cluster_time_ms : local_ms};
+  const wall_ms now{cluster_time_or_local(*found)};
   const auto key = reads ? current_reading_key(who, cluster, record, value(now)) : reading_key{};
   if (!key)
     return tl::make_unexpected(key.error());
   const auto files = reading_key_files(who, cluster);
-  // Senders infer the age of the key from this time, so a rotation of the signing key must not renew it.
+  // Senders infer the age of the key from this time, so announcing the key again must not renew it.
   const auto time = reads && !files.empty() ? std::min(wall_ms{files.rbegin()->first}, now) : now;
   // Senders may remember an announcement that both this home and the cluster have lost.
   const auto step = std::max(record.step + 1, found->step_min);
@@ -104,7 +122,7 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
       return tl::make_unexpected(published.error());
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first && found->cluster_time_ms != 0)
-      note_key_end(file, {local_ms, found->cluster_time_ms});
+      note_key_end(file, {value(system_clock().wall()), found->cluster_time_ms});
   return {};
 }
 
@@ -116,6 +134,16 @@ bool try_announce_reading_key(const home& where, const own_identity& who, client
   return done.has_value();
 }
 
+status replace_reading_keys(const home& where, const own_identity& who, client& node) {
+  const auto found = find_readers(where, node, who.who());
+  if (!found)
+    return tl::make_unexpected(found.error());
+  for (const auto& [cluster, files] : key_files_by_cluster(who))
+    if (const auto made = make_reading_key(who, cluster, files, cluster_time_or_local(*found)); !made)
+      return tl::make_unexpected(made.error());
+  return {};
+}
+
 void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
   for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
     const auto ended = read_key_end(file);
@@ -124,7 +152,8 @@ void delete_old_reading_keys(const home& where, const own_identity& who, client&
     const auto found = find_readers(where, node, who.who());
     if (!found || found->cluster_time_ms == 0 || found->inbox_end > std::max(read_up_to, found->acknowledged))
       return;
-    if (found->cluster_time_ms < ended->cluster_ms + reading_key_grace_ms)
+    // A restore can announce a key again that was replaced early, and senders trust it for its usual lifetime.
+    if (found->cluster_time_ms < std::max(ended->cluster_ms, made + reading_key_life_ms) + reading_key_grace_ms)
       continue;
     std::error_code next_time;
     if (std::filesystem::remove(file, next_time))

@@ -19,7 +19,9 @@ status note_how_it_reads(const own_identity& who, reads_with how);
 status announce_reading_key(const home& where, const own_identity& who, client& node);
 /// The same for callers that continue without it: a failure is a warning.
 bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn);
-/// Deletes keys that were replaced a week ago, if the inbox ends at `read_up_to`.
+/// Makes a new key for each cluster that has one. The next announcement there names it.
+status replace_reading_keys(const home& where, const own_identity& who, client& node);
+/// Deletes keys whose lifetime and use both ended a week ago, if the inbox ends at `read_up_to`.
 void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
 /// Oldest first.
 result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster);

@@ -58,7 +58,9 @@ result<key_rotation> rotate_identity(const home& where, const own_identity& old,
                                      const warning_handler& warn) {
   // The login uses the old key, because the cluster does not know the new one yet.
   const auto node = client::connect(where, old, options);
-  auto rotated = node.and_then([&](const auto&) { return where.rotate(old); });
+  // The encryption keys are replaced first, so that the new signing key never announces one that may have leaked.
+  const auto replaced = node.and_then([&](const auto& each) { return replace_reading_keys(where, old, *each); });
+  auto rotated = replaced.and_then([&] { return where.rotate(old); });
   if (!rotated)
     return tl::make_unexpected(rotated.error());
   const auto answer = publish_missing(**node, *rotated);

@@ -1,5 +1,7 @@
 #include "clients/cpp/recipient_keys.hpp"
 
+#include <thread>
+
 namespace signet::client_core {
 namespace {
 
@@ -61,9 +63,15 @@ status check_stale_keys(const readers_found& found, const std::string& name, con
   return {};
 }
 
-} // namespace
+bool has_replaced_all_devices(std::span<const identity_version> chain) {
+  if (chain.size() < 2)
+    return false;
+  const auto before = chain[chain.size() - 2].devices(), now = chain.back().devices();
+  return std::ranges::find_first_of(now, before) == now.end();
+}
 
-result<readers_found> find_readers(const home& where, client& node, const permalink& whose) {
+/// `has_waited`: the absence of an announcement after a rotation is remembered, so that no later call waits for it.
+result<readers_found> look_up_readers(const home& where, client& node, const permalink& whose, bool has_waited) {
   readers_found out;
   if (auto asked = ask_for_readers(where, node, whose, out); !asked)
     return tl::make_unexpected(asked.error());
@@ -100,7 +108,26 @@ result<readers_found> find_readers(const home& where, client& node, const permal
   if (out.records.size() == out.devices && std::ranges::none_of(out.records, &reader_record::can_read))
     out.was_private = false; // they have signed that
   now[0] = out.was_private ? 1 : 0;
-  return (now == before ? status{} : write_file(file, now, true)).map([&] { return out; });
+  out.expects_key =
+      !has_waited && now != before && out.is_offered && out.records.empty() && has_replaced_all_devices(*chain);
+  return (now == before || out.expects_key ? status{} : write_file(file, now, true)).map([&] { return out; });
+}
+
+/// A new signing key can announce an encryption key only after it has been published and has logged in.
+result<readers_found> wait_for_announcement(const home& where, client& node, const permalink& whose) {
+  constexpr std::chrono::milliseconds wait_max{5'000}, interval{100};
+  for (const auto until = in(wait_max);;) {
+    std::this_thread::sleep_for(interval);
+    auto found = look_up_readers(where, node, whose, in({}) >= until);
+    if (!found || !found->expects_key)
+      return found;
+  }
+}
+
+} // namespace
+
+result<readers_found> find_readers(const home& where, client& node, const permalink& whose) {
+  return look_up_readers(where, node, whose, false);
 }
 
 result<readers_found> known_bots::find(const home& where, client& node, const permalink& whose) {
@@ -125,7 +152,9 @@ result<std::vector<reading_key>> choose_readers(const home& where, client& node,
         out.push_back(each.key);
     return out;
   };
-  const auto theirs = bots != nullptr ? bots->find(where, node, recipient) : find_readers(where, node, recipient);
+  auto theirs = bots != nullptr ? bots->find(where, node, recipient) : find_readers(where, node, recipient);
+  if (theirs && theirs->expects_key && !theirs->is_bot && (privacy == "required" || theirs->was_private))
+    theirs = wait_for_announcement(where, node, recipient);
   if (!theirs)
     return tl::make_unexpected(theirs.error());
   const auto name = where.name_of(recipient);

@@ -16,6 +16,7 @@ struct readers_found {
   std::vector<reader_record> shown;   ///< those of them that this node has
   std::size_t devices = 0;            ///< 0: nobody is published under this permalink
   bool was_private = false, is_bot = false, has_new_device = false;
+  bool expects_key = false;          ///< a rotation has replaced their devices, and no key is announced yet
   bool is_offered = true;            ///< false: a node runs an older release
   inbox_position inbox_end{};        ///< of who asks
   inbox_position acknowledged{};     ///< by the device that asks
@@ -40,7 +41,7 @@ private:
 
 /// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
 /// `privacy`: required, preferred or off. not_private: it cannot be private, and must be; or all devices of the
-/// recipient may have deleted their announced keys.
+/// recipient may have deleted their announced keys. Waits a few seconds for a recipient who is rotating their keys.
 result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
                                                 const permalink& recipient, const std::string& privacy,
                                                 const warning_handler& warn, known_bots* bots = nullptr);

@@ -69,9 +69,10 @@ endif()
 # Private messages.
 signet_system_test(javascript_private 300 COMMAND "${javascript_tests}" system private)
 signet_python_test(private private 400)
+signet_python_test(private rotation 240)
 signet_python_test(private messenger 400)
 set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
-set_tests_properties(system_javascript_private system_private system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
+set_tests_properties(system_javascript_private system_private system_rotation system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 signet_system_test(javascript_queries 120 COMMAND "${javascript_tests}" system queries)
 set_tests_properties(system_javascript_queries PROPERTIES FIXTURES_REQUIRED javascript_packages)

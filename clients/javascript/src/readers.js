@@ -7,6 +7,7 @@ import { dayMs, inTurn, isHexId } from './values.js'
 const askedMax = 100
 /** So that a node cannot use up the steps of a device. */
 const timeMsMax = 2 ** 48
+const announcementWaitMs = 5000
 
 /** With which keys people read (docs/protocol.md, 16.1). What was seen once counts, whatever a node says later. */
 export class Readers {
@@ -25,6 +26,8 @@ export class Readers {
   #staleBefore = 0
   /** Above the step of any announcement that a restore has rolled back. */
   stepMin = 0
+  /** @type {Map<string, { versions: number, until: number }>} */
+  #announcementWaits = new Map()
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
@@ -70,6 +73,19 @@ export class Readers {
     const { able, records } = this.of(who)
     const devices = able.filter((device) => device !== this.#device.directory.known(who).paper)
     return devices.length > 0 && devices.every((device) => records[device].time < this.#staleBefore)
+  }
+
+  /**
+   * A new signing key can announce an encryption key only after it has been published and has logged in. This is true for a few seconds
+   * after a later version of the identity is first found without any announcement.
+   * @param {string} who
+   */
+  expectsKey(who) {
+    const { versions, records, isBot, isAbsent } = this.of(who)
+    if (!this.isOffered || versions < 2 || isBot || isAbsent || Object.values(records).some(Boolean)) return false
+    if (this.#announcementWaits.get(who)?.versions !== versions)
+      this.#announcementWaits.set(who, { versions, until: performance.now() + announcementWaitMs })
+    return performance.now() < this.#announcementWaits.get(who).until
   }
 
   /** A restored cluster uses log indexes again. Asked for the changes since an index beyond its log, a node names everybody. */

@@ -105,8 +105,9 @@ export class Sender {
     if (group || privacy === 'off') return Boolean(group)
     const isStranger = readers.of(to).versions === 0
     await readers.refresh(connection, [to])
-    if (isStranger && !readers.of(to).isPrivate)
-      await attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
+    const lookAgain = () => attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
+    if (isStranger && !readers.of(to).isPrivate) await lookAgain()
+    while (this.#waitsForKey({ to, privacy })) await lookAgain()
     return Boolean(this.#device.encryption.choose({ to, tag, privacy }).sealed)
   }
 
@@ -202,8 +203,16 @@ export class Sender {
       const theirs = strangers.has(message.to) && readers.of(message.to)
       if (readers.isOffered && theirs && !theirs.isPrivate && !theirs.isBot && !message.isSecondTry)
         Object.assign(message, { isSecondTry: true, notBefore: Date.now() + secondLookMs })
+      else if (this.#waitsForKey(message)) message.notBefore = Date.now() + secondLookMs
       else this.#chooseKey(message, !message.group || outdated.includes(message))
     }
+  }
+
+  /** Whether this message would be refused only because its recipient is in the middle of a key rotation. */
+  #waitsForKey(/** @type {{ to: string, privacy?: string, group?: string }} */ { to, privacy, group }) {
+    const { readers } = this.#device
+    if (group || privacy === 'off') return false
+    return (privacy === 'required' || readers.of(to).isPrivate) && readers.expectsKey(to)
   }
 
   /** A bot has no encryption keys that could change. The claim that it is one is still checked now and then. */

@@ -118,10 +118,24 @@ class StaleKeys(Operating):
             self.read("bob"), ["the key is too recent", "nothing was rolled back since", "the backup is too recent"]
         )
 
-    def test_a_new_signing_key_does_not_hide_the_age_of_the_encryption_key(self) -> None:
+    def test_a_key_that_a_rotation_has_replaced_is_kept_until_senders_take_it_for_stale(self) -> None:
         self.found("a")
-        self.run_on_day(20)
+        alice = ("--home", shutil.copytree(self.cluster.home, self.here / "unaware of the rotation"))
+        self.order("backup", self.here / "old")
         self.talk("id", "rotate", "bob")
+        self.run_on_day(20)
+        self.read("bob")
+        self.restore_on_day(20, "old")
+        self.send("alice", "bob", *alice, "--privacy", "required", "for the earlier key")
+        self.assertEqual(self.read("bob"), ["for the earlier key"])
+        self.run_on_day(38)
+        self.read("bob")
+        self.assertEqual(self.inbox("bob"), ["signet.private"])
+
+    def test_a_repeated_announcement_does_not_hide_the_age_of_the_key(self) -> None:
+        self.found("a")
+        self.order("backup", self.here / "first")
+        self.restore_on_day(20, "first")
         self.read("bob")
         self.order("backup", self.here / "old")
         self.restore_on_day(40, "old")

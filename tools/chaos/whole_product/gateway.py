@@ -1,4 +1,5 @@
 """What the workload and the operation of the gateway share: its process and its accounts."""
+import concurrent.futures
 import random
 import re
 import signal
@@ -149,6 +150,19 @@ class Gateway(Server):
         )
         if done.returncode != 0:
             raise Finding("rotation-fails", f"{account.name}: {done.stderr}")
+
+    def check_recipient_can_rotate(self) -> None:
+        """No message to an account may be refused while its keys are rotated."""
+        for _ in range(2):
+            self.add_idle_account()
+        recipient, author = self.idle_accounts[-2], HttpClient(self.env, self.idle_accounts[-1])
+        path = f"/v1/messages/{recipient.permalink}"
+        self.env.eventually(lambda: self.env.until("a first message", lambda: author.request("POST", path, "command")))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            rotation = pool.submit(self.rotate_keys, recipient)
+            while not rotation.done():
+                author.request("POST", path, "command")
+            rotation.result()
 
     def check_idle_account_is_restored(self) -> None:
         """The newest idle account must be able to receive a private message, although no client has used it."""

@@ -23,6 +23,8 @@ def resume(env: Environment) -> None:
     gateway: Gateway = env.state["gateway"]
     if env.operation == "restore" and gateway.idle_accounts:
         gateway.check_idle_account_is_restored()
+    if env.operation in ("restore", "replace_node"):
+        gateway.check_recipient_can_rotate()
     if env.operation in ("backup", "restore"):  # each ends with a backup, which lacks this account
         gateway.add_idle_account()
 
