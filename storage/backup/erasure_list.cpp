@@ -61,12 +61,6 @@ erasure_id id_of(const erasure& what) {
   return {what.what, what.who, what.message, position, what.since, what.time};
 }
 
-/// An earlier restore. Whatever the cluster accepted between these two times is not in this log, but may be in a
-/// backup.
-struct rollback {
-  wall_ms last_before{}, first_after{};
-};
-
 void add_rollbacks(std::vector<rollback>& out, const read_txn& txn, const past_record& record) {
   const auto* events = std::get_if<std::vector<security_event>>(&record.entry.what);
   if (events == nullptr)
@@ -135,18 +129,17 @@ erasure_list export_erasures(const environment& store) {
     if (each.what == erasure::kind::person ? people.insert(each.who).second : others.insert(id_of(each)).second)
       out.erasures.push_back(each);
   };
-  std::vector<rollback> rollbacks;
   each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
     if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
       std::ranges::for_each(*restored, add);
-    add_rollbacks(rollbacks, txn, record);
+    add_rollbacks(out.rollbacks, txn, record);
     const auto* said = std::get_if<retention_command>(&record.entry.what);
     if (said && said->what == retention_command::kind::rules) {
       end_rule(record.entry.time);
       backups_ms = std::uint64_t{said->rules.backups} * 1'000;
     }
     if (const auto kind = said ? erasure_kind_of(said->what) : std::nullopt; kind && took_effect(txn, *said))
-      std::ranges::for_each(split_at(rollbacks, {*kind, said->who, said->message, said->place, record.entry.time}),
+      std::ranges::for_each(split_at(out.rollbacks, {*kind, said->who, said->message, said->place, record.entry.time}),
                             add);
   });
   end_rule(out.time);
@@ -156,6 +149,18 @@ erasure_list export_erasures(const environment& store) {
     return true;
   });
   return out;
+}
+
+std::optional<wall_ms> find_rollback_before_erasures(const erasure_list& list, wall_ms last_entry_time) {
+  for (const auto& restore : list.rollbacks) {
+    const auto is_later = [&](const erasure& each) {
+      return each.what != erasure::kind::person && each.time >= restore.first_after;
+    };
+    if (restore.last_before < last_entry_time && last_entry_time < restore.first_after &&
+        std::ranges::any_of(list.erasures, is_later))
+      return restore.first_after;
+  }
+  return std::nullopt;
 }
 
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures) {
@@ -211,11 +216,14 @@ nlohmann::json to_json(const erasure_list& what) {
   auto erasures = nlohmann::json::array();
   for (const auto& each : what.erasures)
     erasures.push_back(to_json(each));
-  return {{"format", erasure_list_format},
-          {"cluster", what.cluster.hex()},
-          {"since_ms", value(what.since)},
-          {"time_ms", value(what.time)},
-          {"erasures", std::move(erasures)}};
+  nlohmann::json out{{"format", erasure_list_format},
+                     {"cluster", what.cluster.hex()},
+                     {"since_ms", value(what.since)},
+                     {"time_ms", value(what.time)},
+                     {"erasures", std::move(erasures)}};
+  for (const auto& each : what.rollbacks)
+    out["rollbacks"].push_back({{"since_ms", value(each.last_before)}, {"time_ms", value(each.first_after)}});
+  return out;
 }
 
 result<erasure_list> read_erasure_list(std::string_view text) try {
@@ -229,6 +237,9 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
                    wall_ms{said.at("time_ms").get<std::uint64_t>()}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
+  for (const auto& each : said.value("rollbacks", nlohmann::json::array()))
+    out.rollbacks.push_back(
+        {wall_ms{each.at("since_ms").get<std::uint64_t>()}, wall_ms{each.at("time_ms").get<std::uint64_t>()}});
   return out;
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");

@@ -4,9 +4,10 @@
 //
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
 //    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX,
-//                  "since_ms": N}]}
+//                  "since_ms": N}],
+//    "rollbacks": [{"since_ms": N, "time_ms": N}]}
 //
-// It names identities and links, and no contents.
+// "rollbacks" is absent unless the cluster was restored. The list names identities and links, and no contents.
 
 #include "messages/entries/deletions.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -15,12 +16,23 @@
 
 namespace signet::storage {
 
+/// An earlier restore. Whatever the cluster accepted between these two times is not in its log, but may be in a backup.
+struct rollback {
+  wall_ms last_before{}, first_after{};
+  bool operator==(const rollback&) const = default;
+};
+
 struct erasure_list {
   cluster_id cluster{};
   wall_ms since{}; ///< erasures of messages and inboxes before this time may be missing
   wall_ms time{};  ///< later erasures are missing
   std::vector<erasure> erasures{};
+  std::vector<rollback> rollbacks{};
 };
+
+/// If a restore has rolled back the last entry of a backup, its messages may have been resent under other links, and
+/// the list knows only those. Returns the time of that restore if messages or inboxes were erased after it.
+std::optional<wall_ms> find_rollback_before_erasures(const erasure_list& list, wall_ms last_entry_time);
 
 /// Reads the whole log in short transactions, also beside a running node. Throws storage_failure.
 erasure_list export_erasures(const environment& store);

@@ -9,7 +9,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!list)
     return 0;
   const auto again = storage::read_erasure_list(storage::to_json(*list).dump());
-  if (!again || again->erasures != list->erasures || again->cluster != list->cluster)
+  if (!again || again->erasures != list->erasures || again->rollbacks != list->rollbacks ||
+      again->cluster != list->cluster)
     std::abort();
   return 0;
 }

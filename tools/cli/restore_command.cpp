@@ -120,6 +120,7 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
     since_by_time.emplace(list->time, list->since);
     out.time = std::max(out.time, list->time);
     out.erasures.insert(out.erasures.end(), list->erasures.begin(), list->erasures.end());
+    out.rollbacks.insert(out.rollbacks.end(), list->rollbacks.begin(), list->rollbacks.end());
   }
   for (const auto& [time, since] : since_by_time)
     if (time == out.time || time >= out.since)

@@ -6,6 +6,7 @@
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/ask_store.hpp"
 #include "storage/views/file_bucket.hpp"
+#include "storage/views/read.hpp"
 #include "tools/cli/backup_output.hpp"
 #include "tools/cli/bot_secret.hpp"
 #include "tools/cli/client_library.hpp"
@@ -27,6 +28,17 @@ void warn_of_erasures(const restore_flags& flags, const storage::erasure_list& l
     std::cerr
         << "signet: warning: the erasure list may lack messages and inboxes that were erased between the backup and "
         << utc_text(value(list.since)) << ". Add an older list with another --erasures\n";
+}
+
+void warn_of_renumbered_erasures(const fs::path& data, const key_folder& keys, const storage::erasure_list& list) {
+  const auto find_rollback = [&](const storage::read_txn& txn) {
+    return storage::find_rollback_before_erasures(list, storage::read_applied(txn).last_time);
+  };
+  if (const auto restored = storage::ask_store(data, keys.encrypted_by, find_rollback).value_or(std::nullopt))
+    std::cerr << "signet: warning: a restore at " << utc_text(value(*restored))
+              << " rolled this backup back. Messages that were resent and erased after that may be readable again, "
+                 "because this backup can hold them under other links. Ask users to check what they have erased since "
+                 "then (docs/retention.md)\n";
 }
 
 /// A device deletes an encryption key seven days after it has replaced it, and an older backup may still announce that
@@ -91,6 +103,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
   const auto& manifest = done.manifest;
   const bool has_peers = manifest.members.size() > 1;
   warn_of_erasures(flags, done.erased, manifest.time);
+  warn_of_renumbered_erasures(flags.data, done.keys, done.erased);
   warn_of_deleted_encryption_keys(manifest.time);
   warn_of_missing_secret(flags.data, done.keys, has_peers);
 

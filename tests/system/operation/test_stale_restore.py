@@ -191,6 +191,26 @@ class Deletions(Operating):
         for words in ("--erasures", late), ("--erasures", late, "--erasures", early):
             self.assertIn("the erasure list may lack", self.restore(self.here / "old", *words).stderr)
 
+    def test_a_restore_warns_if_the_list_may_know_the_messages_of_its_backup_under_other_links(self):
+        (a,) = self.found("a")
+        self.order("backup", self.here / "old")
+        self.send_file("alice", "bob")
+        original = self.send("alice", "bob", "renumbered")
+        self.order("backup", self.here / "rolled back")
+        self.restore_and_serve("old")
+        wait_for("the restore event", lambda: a.events("restore"))
+        self.try_talk("send", "--as", "alice", "--to", "bob", "new")
+        self.order("backup", self.here / "since")
+        before = self.export("before")
+        resent = self.talk("inbox", "--as", "bob")[0]
+        self.assertEqual((resent["text"], resent["link"] == original["link"]), ("renumbered", False))
+        self.talk("erase", "--as", "bob", "--index", resent["index"], "--link", resent["link"])
+        after = self.export("after")
+        cases = ("rolled back", after), ("rolled back", before), ("old", after), ("since", after)
+        warnings = [self.restore(self.here / backup, "--erasures", listed).stderr for backup, listed in cases]
+        self.assertIn("may be readable again, because this backup can hold them under other links", warnings[0])
+        self.assertEqual(warnings[1:], [""] * 3)
+
     def test_a_bad_list_restores_nothing(self):
         (a,) = self.found("a")
         self.order("backup", self.here / "old")
