@@ -287,7 +287,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   for (const auto& each : out.members)
     if (each.id == whose->self)
       out.node = each.address;
-  out.time = system_clock().wall();
+  out.time = options.time.value_or(system_clock().wall());
   // The cluster may have continued for months without a stopped node. A restore judges the backup's age by this time.
   if (!is_running && may_lack_acknowledged(txn) && applied.last_time != wall_ms{})
     out.time = std::min(out.time, applied.last_time);

@@ -38,6 +38,7 @@ struct backup_options {
   std::function<std::unique_ptr<backup_sink>()> open_sink = {};
   /// Returns the commit index of the cluster's leader. Beside a running node of a cluster, the backup must reach that index.
   std::function<result<log_index>()> ask_commit_index = {};
+  std::optional<wall_ms> time = {};  ///< by which the backup expires; nothing: that of the system clock
 };
 /// That of the options, or their file.
 result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options);

@@ -32,12 +32,24 @@ struct backup_flags {
   std::uint64_t unless_newer_than_s = 0;
 };
 
+/// The backup expires by this time, and a restore judges its age by it. A running node knows it better than this machine.
+wall_ms choose_backup_time(const std::string& data) {
+  const auto said = ask_status(data);
+  if (!said || !said->clock)
+    return system_clock().wall();
+  const auto& clock = *said->clock;
+  if (clock.asks)
+    std::cerr << "signet: warning: cluster time and this machine's clock differ, so the backup gets the later of the two and may expire late. "
+                 "Check them with: signet clock --data " << data << "\n";
+  return wall_ms{static_cast<std::uint64_t>(clock.asks ? std::max(clock.time_ms, clock.machine_ms) : clock.time_ms)};
+}
+
 /// In a directory every backup has the time as its name.
-fs::path place_of(const std::string& named) {
+fs::path place_of(const std::string& named, wall_ms now) {
   std::error_code ignored;
   if (!fs::is_directory(named, ignored))
     return named;
-  auto time = utc_text(value(system_clock().wall())).substr(0, 19);
+  auto time = utc_text(value(now)).substr(0, 19);
   std::erase(time, ':');
   return fs::path(named) / ("signet-" + time + "Z.backup");
 }
@@ -217,7 +229,8 @@ int backup(const backup_flags& flags, const common_flags& common) {
   storage::backup_options how;
   how.data = flags.data;
   how.with_files = !flags.without_files;
-  how.file = place_of(flags.file);
+  how.time = choose_backup_time(flags.data);
+  how.file = place_of(flags.file, *how.time);
   how.progress = progress_on_terminal("read", common);
   auto unlocked = unlock_data(how.data, common);
   if (!unlocked)

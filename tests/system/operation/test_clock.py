@@ -128,6 +128,23 @@ class Clock(unittest.TestCase):
             node.stop()
             self.assertEqual(node.verify(), "verify OK")
 
+    def test_a_backup_has_cluster_time_whatever_the_clock_of_its_command_says(self):
+        with Node() as node:
+            node.signet("retention", "set", "--backups", "30d", "--data", node.data)
+            for days in -40, 400:
+                node.command_prefix = ("env", f"LD_PRELOAD={FAKETIME}", "DONT_FAKE_MONOTONIC=1", f"FAKETIME={days:+d}d")
+                taken = json.loads(node.signet("backup", f"backup{days}", "--data", node.data, "--json").stdout)
+                self.assertLess(abs(taken["keep_until_ms"] / 1000 - time.time() - 30 * DAY), DAY)
+
+    def test_a_backup_warns_and_does_not_expire_early_while_a_jump_is_unconfirmed(self):
+        with FakedNode() as node:
+            node.signet("retention", "set", "--backups", "30d", "--data", node.data)
+            node.set_clock(400 * DAY)
+            wait_for("the question", lambda: node.status()["clock"]["asks"])
+            taken = node.signet("backup", node.directory / "backup", "--data", node.data, "--json")
+            self.assertIn("cluster time and this machine's clock differ", taken.stderr)
+            self.assertGreater(json.loads(taken.stdout)["keep_until_ms"] / 1000, time.time() + 429 * DAY)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,8 +1,10 @@
 """Takes a backup of a running node, to a file or to the bucket. One that exits with 0 must restore and verify."""
+import copy
 import random
 import shutil
+import time
 
-from chaos_cluster import Node
+from chaos_cluster import FAKETIME, Node
 
 from ..model import Finding
 from ..environment import Environment
@@ -20,6 +22,17 @@ def take(env: Environment, node: Node, to_bucket: bool) -> str:
         lambda: file.unlink(missing_ok=True) or env.try_command("backup", file, node=node).returncode == 0,
     )
     return str(file)
+
+
+def check_wrong_clock(env: Environment, node: Node, days: int) -> None:
+    """The command sees a clock that is wrong by so many days. Its backup must still have cluster time."""
+    shifted, file = copy.copy(node), env.cluster.directory / "shifted.backup"
+    variables = f"LD_PRELOAD={FAKETIME}", "DONT_FAKE_MONOTONIC=1", f"FAKETIME={days:+d}d"
+    shifted.command_prefix = [*node.command_prefix, "env", *variables]
+    time_ms = env.command("backup", file, "--without-files", node=shifted)["time_ms"]
+    file.unlink()
+    if abs(time_ms / 1000 - time.time()) > 86_400:
+        raise Finding("backup-has-wrong-time", f"with a clock that is off by {days} days, a backup has {time_ms}")
 
 
 def restore_words(env: Environment, backup: str) -> list[object]:
@@ -57,4 +70,6 @@ def run(env: Environment, rng: random.Random) -> None:
             )
     shutil.rmtree(trial)
     env.eventually(lambda: check_age(env, previous_ms))
+    if not env.newer:
+        check_wrong_clock(env, node, rng.choice((-40, 400)))
     env.state.setdefault("backup", []).append((file, began, [each.name for each in env.cluster.nodes]))
