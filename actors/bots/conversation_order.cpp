@@ -12,6 +12,14 @@ bool is_input(const bot_cause& cause) {
          (cause.what == bot_cause::kind::message || (cause.what == bot_cause::kind::mail && !cause.mail.answers));
 }
 
+/// An operator waits for a retry, so it precedes all work except the running turn and the retries of earlier failures.
+auto place_of_retry(conversation_queue::conversation& in, std::uint64_t letter) {
+  auto& tasks = in.tasks;
+  const auto is_earlier = [&](const bot_cause& each) { return each.letter != 0 && each.letter < letter; };
+  const auto first_waiting = tasks.begin() + (in.running != 0 && !tasks.empty() ? 1 : 0);
+  return std::max(first_waiting, std::find_if(tasks.rbegin(), tasks.rend(), is_earlier).base());
+}
+
 } // namespace
 
 bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
@@ -39,7 +47,7 @@ void conversation_queue::insert_task(const permalink& user, conversation& to, bo
                     });
   if (known || done)
     return;
-  auto place = cause.letter != 0 && to.running == 0 ? tasks.begin() : tasks.end(); // the operator waits for a letter
+  auto place = cause.letter != 0 ? place_of_retry(to, cause.letter) : tasks.end();
   if (is_timer(cause)) {
     // A timer that was set in the past became due when it was set.
     const auto since =
@@ -48,7 +56,7 @@ void conversation_queue::insert_task(const permalink& user, conversation& to, bo
     for (auto at = tasks.end(); at - tasks.begin() > (is_first_bound ? 1 : 0);) {
       if (!is_timer(*--at))
         continue;
-      if (std::pair{to.timers.at(at->timer), at->due} <= std::pair{since, cause.due})
+      if (std::tie(to.timers.at(at->timer), at->due, at->timer) <= std::tie(since, cause.due, cause.timer))
         break;
       place = at;
     }

@@ -42,9 +42,11 @@ void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn) {
   append(raw, mail.reply_to.view());
   storage::append_field(raw, as_bytes(mail.type));
   append(raw, mail.body);
-  // The place keeps the name unique, whatever the id is.
-  const auto unique = extend_path(to_string(turn.cause.mail.index), std::to_string(turn.cause.mail.item));
-  const auto name = std::string{delayed_tell_timer} + sender_id(mail) + unique;
+  // Timers that are due together run in the order of their names, so the place keeps the tells of a sender in order.
+  bytes place;
+  append_place(place, turn.cause.mail);
+  place.resize(path_id_bytes);
+  const auto name = std::string{delayed_tell_timer} + sender_id(mail) + to_hex(place);
   turn.timers.push_back({name, mail.due, {}});
   turn.rows.push_back(
       {timer_origin_key(name, mail.due), mail.personal ? mail.about : permalink{}, {false, std::move(raw)}});

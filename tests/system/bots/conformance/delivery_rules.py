@@ -12,6 +12,13 @@ class DeliveryRules(Scenario):
         self.gets("now soon")
         self.env.replay("box/" + self.a)
 
+    def test_tells_with_the_same_delay_keep_their_order(self):
+        self.says(
+            *(["tell", self.a, [["note", digit]], {"after_ms": 100}] for digit in "1234567"),
+            ["tell", self.a, [NOTES, SAY], {"after_ms": 100}],
+        )
+        self.gets("1234567")
+
     def test_erasure_treats_a_delayed_tell_as_pending_mail(self):
         self.hold(self.a)
         self.says(

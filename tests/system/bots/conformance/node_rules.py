@@ -1,7 +1,7 @@
 """The rules that need the processes and the network of a real node."""
 import json
 
-from scenario import CANCELLED, GATE, PAY, SAY, SEND, UNTIL_CANCELLED, Scenario
+from scenario import BRIEF, CANCELLED, GATE, NOTES, PAY, SAY, SEND, UNTIL_CANCELLED, Scenario
 
 
 class NodeRules(Scenario):
@@ -18,6 +18,16 @@ class NodeRules(Scenario):
         self.gets("three")
         self.has_notes(self.c, "one")
         self.env.replay()
+
+    def test_the_dead_letters_of_an_actor_are_retried_in_the_order_of_their_mail(self):
+        self.says(*(["tell", self.a, [["only", "1", ["fail", "bug"]], ["note", digit]], BRIEF] for digit in "12345"))
+        self.until("the dead letters", lambda: len(self.env.letters()) == 5)
+        self.env.deploy("2")
+        for words in ["pause"], ["retry", "--all"], ["resume"]:
+            self.env.order("bot", words[0], "conformer", *words[1:])
+        self.has_no_letters()
+        self.says(["call", self.a, [NOTES, SAY], BRIEF], SAY, who="bob")
+        self.gets("12345", who="bob")
 
     def test_ten_parallel_requests_are_open_at_the_same_time(self):
         self.says(["http_all", [[f"r{number}", "POST", "meet", str(number)] for number in range(10)]], SAY)
