@@ -91,6 +91,7 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   work.expected_ms = expected_ms(where);
   here.expected_ms += work.expected_ms;
   what.id = where.running = queue_.next_turn_id();
+  drop_erased_rows(scene_.reads, what);
   auto order = order_for(scene_, where, what);
   order.host = host;
   order.id = what.id;

@@ -112,6 +112,25 @@ bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
   return start != bots::turn_start::kind::runs && start != bots::turn_start::kind::resumes;
 }
 
+bool drop_erased_rows(bot_reads& reads, turn_so_far& what) {
+  const auto is_erased = [&](const bots::table_row& row) {
+    return !row.about.is_zero() && row.about != what.turn.user && reads.is_erased(row.about);
+  };
+  std::size_t dropped = 0;
+  for (auto& range : what.rows)
+    dropped += std::erase_if(range.rows, is_erased);
+  const auto has_erased_rows = [&](const bots::journal_step& step) {
+    return std::ranges::any_of(step.rows, is_erased);
+  };
+  if (!what.inputs || std::ranges::none_of(what.inputs->journal.steps, has_erased_rows))
+    return dropped > 0;
+  auto inputs = *what.inputs;
+  for (auto& step : inputs.journal.steps)
+    step.lacks_rows = std::erase_if(step.rows, is_erased) > 0 || step.lacks_rows;
+  what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
+  return true;
+}
+
 void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what) {
   auto& turn = what.turn;
   const auto newest = scene.standing.row.release;

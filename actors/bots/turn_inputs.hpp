@@ -13,6 +13,8 @@ bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
 /// nor commit; it begins again from the store, as after a failover.
 bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,
                          const conversation_queue::conversation& where, const turn_so_far& what);
+/// Removes the rows about erased people from what the turn has read, and from its journal. False: there are none.
+bool drop_erased_rows(bot_reads& reads, turn_so_far& what);
 /// Sets the release and the marks that follow from it. It is called before each run, because an operator may move the
 /// invocation meanwhile.
 void choose_release(bot_scene& scene, const conversation_queue::conversation& where, turn_so_far& what);

@@ -150,7 +150,8 @@ void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result
     result.error = "the objects that it reads hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
   if (!result.error || outside_fits(result))
     what.turn.outside = outside_of(result);
-  if (!result.error && has_new_objects)
+  // The result may contain rows that were erased during the run. Its effects are recorded, so they are not repeated.
+  if (!result.error && (has_new_objects || drop_erased_rows(scene_.reads, what)))
     return run(host, std::move(what), where);
   if (!result.error)
     result.error = continue_turn(host, what, result);

@@ -74,6 +74,32 @@ def job(c):
 
 bot.run()
 """
+LISTER = """
+import socket, signet_bot
+bot = signet_bot.Bot("lister", network=True)
+
+@bot.on("text")
+def text(c):
+    c.tell("list", "all", c.text)
+
+@bot.actor_kind("list").on("text")
+async def add_or_list(c):
+    verb, _, argument = c.text.partition(" ")
+    if verb == "add":
+        c.table("names").put(argument, argument, about=c.user)
+        return c.reply("added")
+    names = " ".join(name for _, name in c.table("names").all())
+    if verb == "resume":
+        await c.sleep(1)
+    if verb == "effect":
+        c.effect("call", lambda key: socket.create_connection(("127.0.0.1", int(argument))).recv(1).decode())
+    else:
+        for name in "first", "second":
+            c.http(name, argument, method="POST", headers={"Names": names}, timeout_ms=100_000)
+    c.reply(names)
+
+bot.run()
+"""
 
 
 class Service(http.server.BaseHTTPRequestHandler):
@@ -137,12 +163,44 @@ class Erasure(Serving):
         self.node.stop()
         self.node.verify()
 
-    def test_erasure_ends_the_turns_that_wait_for_a_response(self) -> None:
+    def test_a_handler_that_is_executing_during_an_erasure_sends_no_row_about_that_person(self) -> None:
+        service = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        service.settimeout(60)
+        self.start_with("lister", LISTER, "--allow-network")
+        erased, stays = self.person("lister"), self.person("lister")
+        self.assertEqual(erased("add erased") + stays("add stays"), ["added"] * 2)
+        stays(f"effect {service.getsockname()[1]}", answers=0)
+        with service.accept()[0]:
+            service.close()  # a repeated effect would fail
+            self.order("member", "erase", erased.who)
+        self.assertEqual(stays(answers=1), ["stays"])
+
+    def start_with_service(self, name: str, source: str, *flags: str) -> None:
         files = self.certify()
         self.service = self.serve(files)
         self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
-        self.start_with("courier", COURIER)
-        self.order("bot", "config", "courier", "--allow-host", self.service.host, "--allow-address", "127.0.0.1")
+        self.start_with(name, source, *flags)
+        self.order("bot", "config", name, "--allow-host", self.service.host, "--allow-address", "127.0.0.1")
+
+    def test_a_turn_that_waits_for_a_response_continues_without_the_rows_of_an_erased_person(self) -> None:
+        self.start_with_service("lister", LISTER, "--allow-network")
+        stays = self.person("lister")
+        stays("add stays")
+        for verb in "request", "resume":  # the second has the rows in its journal
+            with self.subTest(verb):
+                self.service.asked.clear()
+                self.service.released.clear()
+                erased = self.person("lister")
+                erased("add erased")
+                stays(f"{verb} https://{self.service.host}/held", answers=0)
+                wait_for("the first request", lambda: self.service.asked)
+                self.order("member", "erase", erased.who)
+                self.service.released.set()
+                self.assertEqual(stays(answers=1), ["stays"])
+                self.assertEqual([each["Names"] for each in self.service.asked], ["erased stays", "stays"])
+
+    def test_erasure_ends_the_turns_that_wait_for_a_response(self) -> None:
+        self.start_with_service("courier", COURIER)
         says = self.person("courier")
         says(*[f"https://{self.service.host}/held"] * 2, answers=0)
         wait_for("the first requests", lambda: len(self.service.asked) == 4)
