@@ -210,7 +210,9 @@ std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
     ready_in_a_row = here.activity.host == "ready" ? ready_in_a_row + 1 : 0;
     if (ready_in_a_row == 4)
       return "";
-    if (const auto failed = harmless(here.details.last_failure); !failed.empty() && tries > 5)
+    // The two differ for a failed handler or request, which can be that of a turn on an earlier release.
+    const bool has_process_failed = here.activity.last_cause == here.details.last_failure;
+    if (const auto failed = harmless(here.details.last_failure); !failed.empty() && has_process_failed && tries > 5)
       return failed;
   }
   return "it has not started yet; see signet bot stats " + flags.bot;

@@ -23,6 +23,13 @@ def meet(c):
 
 bot.run()
 """
+ENDS_AT_ONCE = """
+import sys
+if "--describe" not in sys.argv:
+    sys.exit(7)
+import signet_bot
+signet_bot.Bot("plain").run()
+"""
 
 
 class PythonDeployed(Sandboxed):
@@ -33,6 +40,11 @@ class PythonDeployed(Sandboxed):
         self.assertEqual(self.answer("start"), "64 have met")
         self.wait_for_log("importing...done")
         self.wait_for_log("from C")
+
+    def test_a_deploy_fails_if_the_program_ends_at_its_start(self):
+        self.start(Node())
+        (program := self.here / "plain.py").write_text(ENDS_AT_ONCE)
+        self.assertRaisesRegex(RuntimeError, '"trouble":".*exit code 7', self.order, "bot", "deploy", program)
 
 
 if __name__ == "__main__":
