@@ -266,6 +266,7 @@ export class Signet {
       await this.takeBack({ to: sent.to, group: sent.group, ...resent })
       resends.drop(link)
     }
+    await unsends.unsendEarlierLinks(sent)
     const { answered } = await messenger?.takeBack(sent) ?? {}
     const result = await this.#eraseOrAsk(sent)
     await answered

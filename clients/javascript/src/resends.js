@@ -66,6 +66,12 @@ export class Resends {
     return link && { link, index }
   }
 
+  /** The links of the messages that this one has replaced, directly or not. @param {string} link @returns {string[]} */
+  earlierLinksOf(link) {
+    const rows = this.#device.state.under('resent/').filter(([, row]) => row.link === link)
+    return rows.flatMap(([earlier]) => [earlier, ...this.earlierLinksOf(earlier)])
+  }
+
   /** @param {string} link */
   noteUnsent(link) {
     const { state } = this.#device

@@ -74,7 +74,18 @@ export class Unsends {
   }
 
   /**
-   * Another device has unsent this message. Only this one knows whether it is resent under a new link.
+   * Members who have read a post before it was sent again keep it under its earlier link, which only this device knows.
+   * @param {{ to: string, group?: string, link: string }} post
+   */
+  async unsendEarlierLinks({ to, group, link }) {
+    const { messenger, resends, state } = this.#device
+    if (!group || !messenger?.groups.rosters.isMember(group)) return
+    for (const earlier of resends.earlierLinksOf(link))
+      if (!state.get(`unsend/${earlier}`)) await messenger.takeBack({ to, group, link: earlier })
+  }
+
+  /**
+   * Another device has unsent this message. Only this one knows whether it was sent under other links too.
    * @param {string} link @param {import('./message.js').Facts} note that holds the unsend
    */
   async followOtherDevice(link, note) {
@@ -83,6 +94,7 @@ export class Unsends {
     const sent = note.group ? note : await messenger.history.find(link)
     const resent = sent && resends.find(link)
     if (resent) this.#start({ to: sent.to, group: sent.group, ...resent })
+    if (sent) await this.unsendEarlierLinks({ to: sent.to, group: sent.group, link })
     await sender.noteErased(link)
   }
 

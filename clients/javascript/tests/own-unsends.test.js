@@ -33,6 +33,13 @@ test('erase() of a sent message deletes it at a recipient who has read but not a
   await until(() => texts(reader).join() === 'unopened')
 })
 
+/** The message is no longer kept, as after its proof, so a restore makes the client renumber the later ones. */
+async function dropKeptCopy(store, { link }) {
+  for (const [key, text] of Object.entries(await store.load())) {
+    if (key.startsWith('answered/') && JSON.parse(text).link === link) await store.write({ [key]: null })
+  }
+}
+
 test("an unsend by the author's other device finds a message that a restore has renumbered", async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = { phone: memoryStore(), laptop: memoryStore() }
@@ -46,10 +53,7 @@ test("an unsend by the author's other device finds a message that a restore has 
   await phone.send(reader.permalink, 'regretted')
   await Promise.all([has(laptop, 'regretted'), has(reader, 'regretted')])
   await Promise.all([phone.close(), laptop.close()])
-  // The first message is no longer kept, as after its proof, so the second gets a new number.
-  for (const [key, text] of Object.entries(await stores.phone.load())) {
-    if (key.startsWith('answered/') && JSON.parse(text).link === lost.link) await stores.phone.write({ [key]: null })
-  }
+  await dropKeptCopy(stores.phone, lost)
   await restore()
   phone = await open({ store: stores.phone })
   await phone.send(reader.permalink, 'kept')
@@ -62,6 +66,39 @@ test("an unsend by the author's other device finds a message that a restore has 
     .takeBack()
   await until(() => texts(reader).join() === 'lost,kept')
 })
+
+for (const unsender of ['phone', 'laptop']) {
+  test(`the ${unsender} unsends a renumbered post, which a member has only under its earlier link`, async (t) => {
+    const { node, open, backUp, restore } = await start(t)
+    const stores = { phone: memoryStore(), laptop: memoryStore() }
+    const openAs = (name, more) => open({ store: stores[name], marks: false, ...more })
+    const [member, phone] = await Promise.all([open({ marks: false }), openAs('phone')])
+    const laptop = await openAs('laptop', { identity: await phone.addDevice() })
+    const { id } = await phone.createGroup('Team', [member.permalink])
+    await phone.send(id, 'first')
+    await Promise.all([member, phone, laptop].map((each) => has(each, 'first')))
+    await laptop.close()
+    backUp()
+    t.mock.method(Prover.prototype, 'ask', () => {})
+    const room = (command) => node.run(['bot', command, 'room', '--data', node.path('data')])
+    await room('pause')
+    const [lost, original] = [await phone.send(id, 'lost'), await phone.send(id, 'regretted')]
+    await phone.close()
+    await room('resume')
+    await has(member, 'regretted')
+    await dropKeptCopy(stores.phone, lost)
+    await restore()
+    const own = { phone: await openAs('phone'), laptop: await openAs('laptop') }
+    await own.phone.send(id, 'kept')
+    await Promise.all([member, own.phone, own.laptop].map((each) => has(each, 'kept')))
+    await has(own[unsender], 'regretted')
+    const resent = own[unsender].history(id).find(({ text }) => text === 'regretted')
+    assert.notEqual(resent.link, original.link)
+    await resent.takeBack()
+    await until(() => [member, own.phone, own.laptop].every((each) => !texts(each).includes('regretted')))
+    assert.deepEqual(texts(member), ['first', 'lost', 'kept'])
+  })
+}
 
 test('a message that its recipient has erased is not resent under a new number', async (t) => {
   const { open, backUp, restore } = await start(t)
