@@ -110,7 +110,10 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   if (!note)
     return tl::make_unexpected(note.error());
   const auto log_time = storage::read_applied(s->store->store().read()).last_time;
-  s->clock = std::make_unique<node_clock>(settings.name, settings.data, *note ? std::max(log_time, (*note)->time) : log_time);
+  auto restore_time = *note ? (*note)->time : wall_ms{};
+  if (settings.nodes.size() > 1)  // the clock may have been corrected since; a single node asks its operator about that
+    restore_time = std::min(restore_time, system_clock().wall());
+  s->clock = std::make_unique<node_clock>(settings.name, settings.data, log_time, restore_time);
   s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed();
   s->look_at_clocks();
 

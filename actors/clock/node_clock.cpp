@@ -79,9 +79,11 @@ sure_clock begin_sure(const std::filesystem::path& file, const std::string& boot
 
 } // namespace
 
-node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time)
-    : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"},
-      judged_{begin(kept_in(file_, boot_), log_time)}, sure_{begin_sure(file_, boot_, judged_.at(running_now()))} {
+node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time, wall_ms restore_time)
+    : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(
+                                                                                   kept_in(file_, boot_),
+                                                                                   std::max(log_time, restore_time))},
+      sure_{begin_sure(file_, boot_, restore_time > log_time ? log_time : judged_.at(running_now()))} {
   ahead_ = judged_.ahead();
 }
 

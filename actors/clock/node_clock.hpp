@@ -22,7 +22,8 @@ namespace signet {
 class node_clock final : public clock_source {
 public:
   /// Of node `name`, whose data directory is `data` and whose log ends at `log_time`; 0: it has no entries yet.
-  node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time);
+  /// A restored node starts at `restore_time`. Only one machine has said that time, so sure() starts at `log_time`.
+  node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time, wall_ms restore_time);
 
   wall_ms wall() const override;
   steady_ms steady() const override { return system_clock().steady(); }

@@ -174,6 +174,25 @@ class Deletions(Operating):
         # Every node has logged the erasure, but the list has it once.
         self.assertEqual(self.order("retention", "erasures")[0]["erasures"], json.loads(listed.read_text())["erasures"])
 
+    def test_the_wrong_clock_of_one_restored_node_deletes_nothing_and_does_not_keep_it_from_serving(self):
+        a, b, c = self.found("abc")
+        self.send("alice", "bob", "--expires", "100d", "unexpired")
+        self.order("backup", self.here / "old")
+        library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+        ahead = ("env", f"LD_PRELOAD={library}", "DONT_FAKE_MONOTONIC=1", "FAKETIME=+400d")
+        for is_corrected in True, False:
+            for self.node in c, b, a:
+                self.cluster.command_prefix = ahead if self.node is c else ()
+                self.assertEqual(self.restore(self.here / "old", "--name", self.node.name).returncode, 0)
+            c.command_prefix = () if is_corrected else ahead
+            # The others wait much longer before they start an election, so the node with the wrong clock leads.
+            c.start(SIGNET_CLUSTER_ELECTION_MS="200")
+            for node in a, b:
+                node.start(SIGNET_CLUSTER_ELECTION_MS="5000")
+            self.serving(a, b, c)
+            wait_for("a login", lambda: self.try_talk("inbox", "--as", "bob").returncode == 0)
+            self.assertEqual(self.inbox("bob"), ["unexpired"])
+
     def test_a_restore_warns_of_erasures_that_no_list_covers(self):
         (a,) = self.found("a")
         self.order("retention", "set", "--records", "1s", "--backups", "1s")
@@ -186,6 +205,8 @@ class Deletions(Operating):
             lambda: self.send("bob", "bob", "later") and not self.order("retention", "erasures")[0]["erasures"],
             60,
         )
+        again = self.try_talk("erase", "--as", "alice", "--index", unsent["index"])
+        self.assertEqual((again.returncode, "no longer know whether it was read" in again.stderr), (0, True))
         self.order("retention", "set", "--backups", "1y")
         late = self.export("late")
         for words in ("--erasures", late), ("--erasures", late, "--erasures", early):

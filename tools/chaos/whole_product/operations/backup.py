@@ -24,12 +24,17 @@ def take(env: Environment, node: Node, to_bucket: bool) -> str:
     return str(file)
 
 
-def check_wrong_clock(env: Environment, node: Node, days: int) -> None:
-    """The command sees a clock that is wrong by so many days. Its backup must still have cluster time."""
-    shifted, file = copy.copy(node), env.cluster.directory / "shifted.backup"
+def with_wrong_clock(node: Node, days: int) -> Node:
+    """The same node, for commands that see a clock that is wrong by so many days."""
+    shifted = copy.copy(node)
     variables = f"LD_PRELOAD={FAKETIME}", "DONT_FAKE_MONOTONIC=1", f"FAKETIME={days:+d}d"
     shifted.command_prefix = [*node.command_prefix, "env", *variables]
-    time_ms = env.command("backup", file, "--without-files", node=shifted)["time_ms"]
+    return shifted
+
+
+def check_wrong_clock(env: Environment, node: Node, days: int) -> None:
+    file = env.cluster.directory / "shifted.backup"
+    time_ms = env.command("backup", file, "--without-files", node=with_wrong_clock(node, days))["time_ms"]
     file.unlink()
     if abs(time_ms / 1000 - time.time()) > 86_400:
         raise Finding("backup-has-wrong-time", f"with a clock that is off by {days} days, a backup has {time_ms}")

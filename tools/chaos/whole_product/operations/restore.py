@@ -29,6 +29,8 @@ def run(env: Environment, rng: random.Random) -> None:
         node.kill()
     env.state["restore"] = began, erasures.returncode == 0
     env.model.restore(*env.state["restore"])
+    # A bucket refuses requests with a wrong time, and a single node asks its operator about one.
+    allows_wrong_clock = len(env.cluster.nodes) > 1 and not env.uses_bucket and not env.newer
     for node in env.cluster.nodes:
         kept = ("keys", "files") if rng.random() < 0.5 else ("keys",)
         for path in node.data.iterdir():
@@ -40,7 +42,7 @@ def run(env: Environment, rng: random.Random) -> None:
             "--name",
             node.name,
             *(("--erasures", listed) if erasures.returncode == 0 else ()),
-            node=node
+            node=backup.with_wrong_clock(node, 400) if allows_wrong_clock and node is env.cluster.nodes[0] else node
         )
         if done.returncode != 0:
             raise Finding("restore-fails", done.stderr)
