@@ -82,6 +82,28 @@ test('a recovery key brings back the history that a removed device gave it', asy
   )
 })
 
+test('a recovery lists the disappearing messages that its history leaves out, unless they have expired', async (t) => {
+  const open = messengers(t, node)
+  const [phone, friend] = [await open(), await open()]
+  const id = await groupOf(friend, phone)
+  const expires = new Date(Date.now() + 86400000)
+  const left = [
+    await friend.send(phone.permalink, 'received', { expires }),
+    await phone.send(friend.permalink, 'sent', { expires })
+  ]
+  await friend.send(id, 'post', { expires })
+  await has(phone, 'post')
+  await friend.send(phone.permalink, 'brief', { expires: new Date(Date.now() + 2000) })
+  const recoveryKey = await phone.makeRecoveryKey({ history: true })
+  await until(() => !texts(phone).includes('brief'))
+  const found = await open({ recoveryKey })
+  await has(found, 'post')
+  assert.deepEqual(
+    found.missing.map(({ link, chat, reason }) => [link, chat, reason]),
+    left.map(({ link }) => [link, friend.permalink, 'sent_before_joining'])
+  )
+})
+
 test('with a full device list, an invitation still works and a recovery removes the oldest device', async (t) => {
   const open = messengers(t, node)
   const phone = await open()

@@ -3,6 +3,7 @@ import { base64, hash, hex, join, unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { fromStored } from '../message.js'
 import { attempt, dayMs, fingerprintOf, textOf } from '../values.js'
+import { isExpired } from './history-order.js'
 
 /** @typedef {[prefix: string, key: string, value: any]} Row */
 
@@ -113,7 +114,12 @@ export class Handover {
     // The other device begins to count restores at zero.
     const { count } = messenger.history.restores.tally
     for await (const { restores = 0, ...stored } of messenger.history.all()) {
-      if (isForPaper && stored.expires) continue
+      // A handover for a recovery key never expires, so it only names the messages that do.
+      if (isForPaper && stored.expires) {
+        const { link, from, chat, index, time, expires } = stored
+        yield ['expiring/', link, { link, from, chat, index, time, expires }]
+        continue
+      }
       messenger.history.handedUnsends.noteHanded(stored)
       yield ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
     }
@@ -221,6 +227,9 @@ export class Handover {
       const { restores = 0, ...row } = value
       await messenger.history.add(fromStored(isProven ? row : { ...row, fromRemovedDevice: true }), restores)
       this.#device.missing.remove(value)
+    } else if (prefix === 'expiring/') {
+      if (!isExpired(value, this.#device.clock) && !(await messenger.history.find(key)))
+        this.#device.missing.add(value, 'sent_before_joining', value.chat)
     } else if (prefix === 'groupkey/') {
       state.set({ [prefix + key]: standing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
     } else if (!isProven) {
