@@ -136,7 +136,11 @@ void session_core::take_session_request(std::uint64_t slot, bytes_view payload) 
     const auto settled = around_.reads.settle(std::move(wish));  // what would change nothing costs no entry
     if (!settled)
       return refuse_request(slot, settled.error(), reason_code::implementation_specific_error);
-    return *settled ? put(out::erase{slot, **settled}) : inbound_.complete(slot, reason_code::success);
+    if (*settled)
+      return put(out::erase{slot, **settled});
+    // Without the record, nobody can tell whether the message was acknowledged.
+    const bool is_pruned = asked->what == retention_command::kind::message && around_.reads.is_pruned(log_index{asked->place});
+    return inbound_.complete(slot, reason_code::success, is_pruned ? "pruned" : "");
   }
   if (const auto* mode = std::get_if<explicit_acks_request>(&*request)) {
     explicit_acks_ = mode->on;

@@ -68,6 +68,7 @@ public:
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
   /// As storage::resolve_erasure.
   virtual tl::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }
+  virtual bool is_pruned(log_index) { return false; }
   virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
   virtual wall_ms doubted_time() { return {}; }

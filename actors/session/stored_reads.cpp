@@ -2,6 +2,7 @@
 
 #include "actors/delivery/puller.hpp"
 #include "storage/retention/erasure.hpp"
+#include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
 #include "storage/views/vouchers.hpp"
@@ -77,6 +78,7 @@ bool stored_reads::is_banned(const permalink& who) { return storage::read_person
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 
 tl::expected<std::optional<retention_command>, ec> stored_reads::settle(retention_command command) { return storage::resolve_erasure(txn(), std::move(command)); }
+bool stored_reads::is_pruned(log_index index) { return storage::is_pruned(txn(), index); }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {
   return storage::get<storage::table::nonces>(txn(), {device, nonce}) || (beside_ && beside_->is_spent(device, nonce));

@@ -6,12 +6,12 @@
 namespace signet::client_core {
 namespace {
 
-status request_erasure(client& node, bytes request) {
+result<erasure_outcome> request_erasure(client& node, bytes request) {
   const auto acked = node.publish("signet/v1/session", std::move(request));
   if (!acked)
     return tl::make_unexpected(acked.error());
   if (acked->code == mqtt::reason_code::success)
-    return {};
+    return acked->reason == "pruned" ? erasure_outcome::pruned : erasure_outcome::erased;
   for (const auto code : {ec::acknowledged, ec::not_found})
     if (acked->reason == name(code))
       return fail(code);
@@ -20,7 +20,7 @@ status request_erasure(client& node, bytes request) {
 
 } // namespace
 
-status erase_message(client& node, log_index index, const std::optional<link>& which) {
+result<erasure_outcome> erase_message(client& node, log_index index, const std::optional<link>& which) {
   outer_builder<schema::SessionRequest> request;
   request.root().initErase().setIndex(value(index));
   if (which)
@@ -28,7 +28,7 @@ status erase_message(client& node, log_index index, const std::optional<link>& w
   return request_erasure(node, request.finish());
 }
 
-status empty_inbox(client& node, inbox_position up_to) {
+result<erasure_outcome> empty_inbox(client& node, inbox_position up_to) {
   outer_builder<schema::SessionRequest> request;
   request.root().setEmptyInbox(value(up_to));
   return request_erasure(node, request.finish());

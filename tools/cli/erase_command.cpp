@@ -51,6 +51,9 @@ int erase(const message_flags& flags, const common_flags& common) {
     return report({noted.error().code, "the message is erased, but this home could send it again after a restore: " +
                                            noted.error().context},
                   common);
+  if (*erased == erasure_outcome::pruned)
+    std::cerr << "signet: warning: the nodes had already deleted this message, and no longer know whether it was read. "
+                 "If you sent it, ask its recipient to erase it by adding --link LINK --ask WHO\n";
   common.json ? print({{"erased", flags.whole_inbox ? "inbox" : "message"}}) : void(std::cout << "erased\n");
   return exit_good;
 }

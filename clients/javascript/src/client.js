@@ -217,21 +217,26 @@ export class Signet {
   }
 
   /** @param {import('signet-client').Place} message */
-  async erase (message) {
+  async erase (message) { await this.#eraseAllCopies(message) }
+
+  /** Resolves with false if the nodes had pruned the message, so that its recipient may have read it. */
+  async #eraseAllCopies (message) {
     const resent = this.#device.resends.find(placeOf(message).link)
     if (!resent) return this.#erase(message)
-    await this.erase(resent)
+    const wasStored = await this.#eraseAllCopies(resent)
     await this.#erase(message).catch(ignoreIfTooLate)
+    return wasStored
   }
 
   async #erase (message) {
     const { link } = placeOf(message)
     const connection = await this.#attached()
-    await connection.request({ which: 'erase', erase: { index: this.#device.resends.indexOf(message), link: unhex(link) } })
+    const reason = await connection.request({ which: 'erase', erase: { index: this.#device.resends.indexOf(message), link: unhex(link) } })
     this.#device.keyRequests.drop(link)
     if ((message.from ?? this.permalink) === this.permalink) this.#device.keyRequests.noteUnsent(link)
     await this.#device.sender.noteErased(link)
     await this.#device.messenger?.deleteCopies(link)
+    return reason !== 'pruned'
   }
 
   /** @param {import('signet-client').Place & { to: string }} sent */
@@ -275,15 +280,14 @@ export class Signet {
 
   async #eraseOrAsk (sent) {
     const { attachment, messenger, readers, unsends } = this.#device
-    const erase = () => unsends.retry(() => this.erase(sent))
+    const erase = () => unsends.retry(() => this.#eraseAllCopies(sent))
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes are erased as well.
       await unsends.retryForNewPost(erase).catch(ignoreIfTooLate)
       return 'asked'
     }
     try {
-      await erase()
-      return 'erased'
+      if (await erase()) return 'erased'
     } catch (error) {
       ignoreIfTooLate(error)
     }

@@ -277,6 +277,7 @@ export class Connection {
   async request (what) {
     const { code, reason } = await this.publish('session', encode(schema.sessionRequest, what))
     if (code >= 0x80) throw new SignetError(reason || 'protocol_error', `The node refuses a request (${what.which})`)
+    return reason
   }
 
   subscribeToInbox () {

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import { File } from 'node:buffer'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { memoryStore } from 'signet-client'
+import { Connection } from '../src/connection.js'
 import { Groups } from '../src/messenger/groups.js'
 import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
@@ -159,11 +161,13 @@ test('takeBack() resolves only after the cluster has accepted the request to the
   const sent = [await author.send(reader.permalink, 'message'), await author.send(id, 'post')]
   await Promise.all([has(reader, 'message'), has(reader, 'post'), has(author, 'post')])
   // The nodes' copies are erased before each request is sent.
-  const { erase } = author
+  const { request } = Connection.prototype
   const { send } = Sender.prototype
   let erased, noteErased
   const accepted = []
-  t.mock.method(author, 'erase', (place) => erase.call(author, place).finally(() => noteErased()))
+  t.mock.method(Connection.prototype, 'request', function (what) {
+    return request.call(this, what).finally(() => what.erase && noteErased())
+  })
   t.mock.method(Sender.prototype, 'send', async function (draft, ...more) {
     if (!Buffer.from(draft.body, 'base64url').includes('"back"')) return send.call(this, draft, ...more)
     await erased
@@ -177,6 +181,23 @@ test('takeBack() resolves only after the cluster has accepted the request to the
     assert.equal(accepted.splice(0).length, 1)
   }
   await until(() => texts(reader).length === 0)
+})
+
+test('takeBack() asks the recipient to erase a message that the nodes have pruned', async (t) => {
+  const { node, open } = await start(t)
+  const [author, reader] = await Promise.all([open({ messenger: false }), open({ messenger: false })])
+  const types = []
+  reader.on('message', ({ type }) => types.push(type))
+  const sent = await author.send(reader.permalink, 'read')
+  const operate = (...words) => node.run([...words, '--json', '--data', node.path('data')])
+  await operate('retention', 'set', '--read', '1s', '--records', '1s', '--yes')
+  await until(async () => {
+    await author.send(author.permalink, 'later')
+    await sleep(200)
+    return JSON.parse(await operate('status')).replica.beginning_index > sent.index
+  })
+  assert.equal(await sent.takeBack(), 'asked')
+  await until(() => types.includes('signet.erase'))
 })
 
 test('takeBack() of a post fails if its author has been removed from the group meanwhile', async (t) => {

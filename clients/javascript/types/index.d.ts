@@ -300,7 +300,7 @@ export class Signet {
   query (bot: string, name: string, options?: { text?: string, actor?: string }): Promise<string>
   /** Encrypted, delivered only to connected devices, and never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
-  /** erased: nobody had acknowledged it. asked: a messenger deletes it by itself, another app gets what askToErase() sends. */
+  /** erased: nobody had acknowledged it. asked: between messengers, it is deleted automatically; otherwise the recipient gets what askToErase() sends. */
   takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
 
   /** For messengers: the messages of a chat, or of all chats. */
