@@ -21,7 +21,7 @@ void add_home(CLI::App& command, invocation& call) {
 void add_node(CLI::App& command, invocation& call) {
   // Not CLI11's envname(): all commands share the variable, so what the environment says to the others would win over the flag.
   command.add_option("--node", call.flags.node, "URL of a node (mqtt://, mqtts://, ws:// or wss://); overrides SIGNET_NODE. "
-                     "Given a comma-separated list, send, inbox, query and gateway fail over, and other commands use the first")
+                     "Given a comma-separated list, send, inbox, query and gateway try each in turn, and other commands use the first")
     ->transform([&call](const std::string& list) { return select_nodes(list, call.flags); })
     ->option_text("URL");
 }
