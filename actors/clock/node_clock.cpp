@@ -178,6 +178,11 @@ bool node_clock::awaits_operator() const {
   return judged_.asks();
 }
 
+bool node_clock::awaits_agreement() const {
+  const std::lock_guard lock{mutex_};
+  return !alone_ && !judged_.settled();
+}
+
 bool node_clock::count_downtime() {
   const std::lock_guard lock{mutex_};
   if (judged_.asks())

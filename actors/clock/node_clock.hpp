@@ -50,6 +50,8 @@ public:
   /// A node starts at the time of its log. These say what must happen before it follows the machine. Any thread.
   bool awaits_majority() const;
   bool awaits_operator() const;
+  /// The node is one of several voters, and no majority of their clocks agrees with its time. Any thread.
+  bool awaits_agreement() const;
   /// After a restore, the time in which a lone node did not run counts for deletion. False: the operator must confirm
   /// the clock first. Any thread.
   bool count_downtime();

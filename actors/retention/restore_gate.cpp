@@ -39,8 +39,10 @@ std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock
     return wait("start the other restored nodes: a majority must be running");
   if (!clock.count_downtime())
     return wait("if the clock of this machine is right: signet clock accept");
-  // Cluster time goes back if the node has started with a wrong clock.
-  until_ = value(until_) == 0 ? clock.wall() : std::min(until_, clock.wall());
+  if (clock.awaits_agreement())
+    return wait("a majority of the clocks must agree with this node's time; compare them with: signet clock");
+  if (value(until_) == 0)
+    until_ = clock.wall();
   const bool knows_copies = storage::find_level(txn) >= storage::level_of_copies;
   if (erasures_done_ < erasures_.size() && !knows_copies)
     return wait("upgrade and start all nodes, or remove those that are lost: the listed erasures need feature level 3");
@@ -49,12 +51,8 @@ std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock
     return erasures_restored_entry(std::span{erasures_}.subspan(
         erasures_done_, std::min(erasures_.size() - erasures_done_, deletions_per_entry_max)));
   (void)copies_.step(txn);
-  if (knows_copies && copies_.complete_up_to() < restored)
+  if ((knows_copies && copies_.complete_up_to() < restored) || storage::is_step_due(txn, until_))
     return std::nullopt;
-  if (storage::is_step_due(txn, until_))
-    return signed_ms(clock.sure()) + judged_clock::near_ms < signed_ms(until_)
-               ? wait("a majority of the clocks must reach this node's time; compare them with: signet clock")
-               : std::nullopt;
   storage::remove_restore_note(data_);
   spdlog::info("restore_finished erasures={}", erasures_.size());
   is_closed_ = false;

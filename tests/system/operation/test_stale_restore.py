@@ -26,6 +26,12 @@ await me.close()
 """
 
 
+def with_clock(offset):
+    """A prefix for a command whose system clock is shifted."""
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    return "env", f"LD_PRELOAD={library}", "DONT_FAKE_MONOTONIC=1", f"FAKETIME={offset}"
+
+
 class Deletions(Operating):
     def test_expiry_and_listed_erasures_are_applied_before_the_first_read(self):
         (a,) = self.found("a")
@@ -178,8 +184,7 @@ class Deletions(Operating):
         a, b, c = self.found("abc")
         self.send("alice", "bob", "--expires", "100d", "unexpired")
         self.order("backup", self.here / "old")
-        library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
-        ahead = ("env", f"LD_PRELOAD={library}", "DONT_FAKE_MONOTONIC=1", "FAKETIME=+400d")
+        ahead = with_clock("+400d")
         for is_corrected in True, False:
             for self.node in c, b, a:
                 self.cluster.command_prefix = ahead if self.node is c else ()
@@ -192,6 +197,20 @@ class Deletions(Operating):
             self.serving(a, b, c)
             wait_for("a login", lambda: self.try_talk("inbox", "--as", "bob").returncode == 0)
             self.assertEqual(self.inbox("bob"), ["unexpired"])
+
+    def test_a_restored_node_whose_clock_is_behind_serves_nothing_until_a_majority_of_the_clocks_agrees(self):
+        a, b, c = self.found("abc")
+        self.send("alice", "bob", "--expires", "5d", "expired")
+        self.order("backup", self.here / "old")
+        for self.node in c, b, a:
+            self.node.command_prefix = self.cluster.command_prefix = with_clock("-30d" if self.node is a else "+20d")
+            self.assertEqual(self.restore(self.here / "old", "--name", self.node.name).returncode, 0)
+        for node in a, b:
+            node.start()
+        wait_for("the reason", lambda: "a majority of the clocks must agree" in str(a.status().get("problems")))
+        self.assertNotEqual(self.try_talk("inbox", "--as", "bob").returncode, 0)
+        self.serving(a, b, c)
+        self.assertEqual(self.inbox("bob"), ["gone"])
 
     def test_a_restore_warns_of_erasures_that_no_list_covers(self):
         (a,) = self.found("a")
