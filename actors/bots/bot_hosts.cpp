@@ -368,6 +368,7 @@ void bot_hosts::show(bot_picture& out) const {
     out.running += each.turns.size();
   show_nodes(out);
   out.host = out.nodes.front().host;
+  out.host_id = nodes_.begin()->second.main;
   out.is_idle = out.running == 0 && requests_.is_idle() && queue_.unfinished(false).empty() &&
                 queue_.unfinished(true).empty() &&
                 std::ranges::all_of(pinned_, [](const auto& each) { return each.second.waiting.empty(); });

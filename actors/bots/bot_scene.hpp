@@ -42,7 +42,8 @@ struct bot_picture {
   log_index release{};
   std::size_t conversations = 0; ///< in memory
   std::size_t running = 0, unwritten = 0, backing_off = 0;
-  std::string_view host; ///< none, starting, ready
+  std::string_view host;     ///< none, starting, ready
+  std::uint64_t host_id = 0; ///< of this node's main host; 0: none
   std::uint64_t turns = 0, messages = 0, calls = 0, failures = 0, dead_letters = 0, in_doubt = 0,
                 hosts_lost = 0;               ///< since it started
   std::string last_failure;                   ///< may hold what the program says, and with it what users wrote

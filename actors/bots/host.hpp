@@ -38,6 +38,8 @@ public:
   virtual ~bot_host() = default;
   /// `cpu_max`: who needs more CPU time for this turn is told of (overdrawn), not stopped; 0: any.
   virtual void run(bots::turn_request request, std::chrono::milliseconds cpu_max = {}) = 0;
+  /// Whether the program is still in its start-up code, or has ended there. It may be given turns meanwhile.
+  virtual bool is_loading() const { return false; }
 };
 
 struct host_program {

@@ -4,6 +4,7 @@
 #include "actors/bots/host.hpp"
 #include "actors/bots/line_buffer.hpp"
 #include "actors/bots/process_memory.hpp"
+#include "actors/bots/process_state.hpp"
 #include "actors/bots/row_server.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/unpacked_program.hpp"
@@ -11,6 +12,7 @@
 #include "signet/turn_json.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -47,6 +49,8 @@ constexpr std::size_t said_line_cost_bytes = 128;  ///< each line is a message t
 constexpr auto said_period = std::chrono::milliseconds{100};
 /// How often a process is looked at until it has read something, and while a turn may not use much CPU time.
 constexpr auto watch_period = std::chrono::milliseconds{5};
+/// A program that has used this much CPU time counts as loaded, because it may have a thread that is never idle.
+constexpr auto loading_cpu_max = std::chrono::seconds{2};
 constexpr int bot_nice = 10;
 constexpr auto memory_period = std::chrono::milliseconds{250};
 /// How often it is asked whether a process gets a core. Often enough for the time of its turns; each answer costs some file reads.
@@ -109,6 +113,7 @@ public:
     }
     wake();
   }
+  bool is_loading() const override { return is_loading_; }
 
 private:
   struct turn {
@@ -269,6 +274,8 @@ private:
         has_read_ = true;
         used_before_ = cpu_time_of(child_);
       }
+      if (is_loading_ && was_ready_)
+        is_loading_ = !has_read_ && !is_process_idle(child_) && cpu_time_of(child_) < loading_cpu_max;
       if (is_overdrawn())
         listener_.overdrawn();
       const bool listens = said_.get() >= 0 && said_ahead_ < said_bytes_per_period;
@@ -279,8 +286,8 @@ private:
                       rows_.awaited()};
       const bool muted = said_.get() >= 0 && !listens;
       const bool is_watched = !open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0);
-      const auto wait = is_watched ? watch_period : starving_period;
-      if (::poll(all, std::size(all), static_cast<int>((muted || !open_.empty() ? wait : memory_period).count())) < 0 && errno != EINTR)
+      const auto wait = is_watched || is_loading_ ? watch_period : muted || !open_.empty() ? starving_period : memory_period;
+      if (::poll(all, std::size(all), static_cast<int>(wait.count())) < 0 && errno != EINTR)
         return "poll: " + std::string{std::strerror(errno)};
       if (all[3].revents != 0) {
         started_.close();
@@ -436,6 +443,7 @@ private:
       result.outside = bots::find_outside_calls(line, found->second.request);
     }
     babble_ = 0;
+    is_loading_ = false;
     const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
     result.id = *id;
     open_.erase(found);
@@ -488,6 +496,7 @@ private:
   std::mutex mutex_;
   std::deque<turn> requests_;
   bool stopping_ = false;
+  std::atomic<bool> is_loading_{true};
 
   // of the thread
   descriptor channel_, said_;

@@ -39,7 +39,9 @@ admin::runner_details details_of(const bot_picture& picture, const permalink& bo
 std::string bot_state::status() const {
   if (!core_)
     return to_json_text(admin::runner_status{.bot = name_, .phase = "no keys", .reason = waits_because_});
-  const auto picture = core_->picture();
+  auto picture = core_->picture();
+  if (const auto host = hosts_.find(picture.host_id); host != hosts_.end() && host->second.is_loading())
+    picture.host = picture.nodes.front().host = "starting";
   admin::runner_status out{.bot = name_,
                            .phase = std::string{picture.phase},
                            .activity = activity_of(picture),

@@ -196,7 +196,7 @@ bool leads(const bot_flags& flags) {
 /// Whether the new release works, as far as this node can see within some seconds. Empty: yes, or nobody can say here.
 std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
   int ready_in_a_row = 0;  // a program that ends at once is ready for a moment, again and again
-  constexpr int tries_max = 200;  // a busy node needs more than a few seconds to unpack and start a large program
+  constexpr int tries_max = 400;  // a busy node needs more than a few seconds to unpack and start a large program
   for (int tries = 0; tries < tries_max; ++tries, std::this_thread::sleep_for(100ms)) {
     auto shown = ask(flags, admin::bots::show);
     if (!shown)

@@ -23,9 +23,12 @@ def meet(c):
 
 bot.run()
 """
-ENDS_AT_ONCE = """
-import sys
+ENDS_AT_ITS_START = """
+import sys, time
 if "--describe" not in sys.argv:
+    end = time.monotonic() + {seconds}
+    while time.monotonic() < end:
+        pass
     sys.exit(7)
 import signet_bot
 signet_bot.Bot("plain").run()
@@ -43,8 +46,10 @@ class PythonDeployed(Sandboxed):
 
     def test_a_deploy_fails_if_the_program_ends_at_its_start(self):
         self.start(Node())
-        (program := self.here / "plain.py").write_text(ENDS_AT_ONCE)
-        self.assertRaisesRegex(RuntimeError, '"trouble":".*exit code 7', self.order, "bot", "deploy", program)
+        for seconds in 0, 1:
+            with self.subTest(seconds_of_start_up=seconds):
+                (program := self.here / "plain.py").write_text(ENDS_AT_ITS_START.format(seconds=seconds))
+                self.assertRaisesRegex(RuntimeError, '"trouble":".*exit code 7', self.order, "bot", "deploy", program)
 
 
 if __name__ == "__main__":
