@@ -94,6 +94,8 @@ test('a recovery lists the disappearing messages that its history leaves out, un
   await friend.send(id, 'post', { expires })
   await has(phone, 'post')
   await friend.send(phone.permalink, 'brief', { expires: new Date(Date.now() + 2000) })
+  await friend.send(phone.permalink, 'behind the brief one')
+  await has(phone, 'behind the brief one')
   const recoveryKey = await phone.makeRecoveryKey({ history: true })
   await until(() => !texts(phone).includes('brief'))
   const found = await open({ recoveryKey })
