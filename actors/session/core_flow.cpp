@@ -111,7 +111,9 @@ bool session_core::standing() {
   }
   const auto [row, key] = around_.reads.find_standing(key_);
   if (const auto why = judge_standing(epoch_, row, key)) {
-    close_with(*why);
+    // The client's own publication may have revoked its key. Nothing more is served, but the answer precedes the end.
+    if (*why != close_reason::revoked_key || publications_.empty())
+      close_with(*why);
     return false;
   }
   standing_ = true;

@@ -73,7 +73,9 @@ result<key_rotation> rotate_identity(const home& where, const own_identity& old,
       warn("the outcome is not known; the new keys are kept. Finish with: signet id publish " + old.name);
     return tl::make_unexpected(answer.error());
   }
-  renew_announcement(where, *rotated, options, warn);
+  if (!renew_announcement(where, *rotated, options, warn))
+    warn("the new encryption key is not announced, so private messages to " + old.name +
+         " are refused. Finish with: signet id publish " + old.name);
   const auto old_key = where.load_key(old, key_purpose::sign);
   return key_rotation{std::move(*rotated), answer->index,
                       old_key ? where.count_waiting(old, old_key->public_half()) : 0};

@@ -911,6 +911,36 @@ BOOST_AUTO_TEST_CASE(an_identity_is_published_and_answered_with_its_chain) {
   BOOST_TEST((puback_codes(client) == codes{reason_code::success}));
 }
 
+BOOST_AUTO_TEST_CASE(a_publication_that_revokes_the_key_of_its_session_is_answered_although_other_events_come_first) {
+  session_client client{world};
+  client.attach(alice, "x");
+  client.subscribe({"signet/v1/identity"});
+  client.read_inbox();
+  key_holder next{world.random};
+  outer_builder<schema::IdentityRequest> request;
+  const auto copy = [&](schema::IdentityVersion::Reader in) -> result<bool> {
+    request.root().setPublish(in);
+    return true;
+  };
+  BOOST_TEST_REQUIRE(read_outer<schema::IdentityVersion>(next.version, 8192, copy).has_value());
+  client.publish(topic_role::identity, 3, request.finish());
+  BOOST_TEST_REQUIRE(client.publications.size() == 1U);
+  world.publish(next);
+  world.keys[alice.devices[0].public_half()].revoked = true;
+  world.deliver(alice.who, 1);
+  client.step(in::inbox_grew{});
+  client.publish(topic_role::outbox, 4);
+  BOOST_TEST(!client.closed());
+  entry_outcome published;
+  published.answer.code = ec::ok;
+  client.step(in::identity_answered{client.publications[0].slot, published});
+  BOOST_TEST(client.published(topic_role::identity).size() == 1U);
+  BOOST_TEST((puback_codes(client) == codes{reason_code::success}));
+  BOOST_TEST(client.closed());
+  BOOST_TEST(client.published(topic_role::inbox).empty());
+  BOOST_TEST(client.submitted.empty());
+}
+
 BOOST_AUTO_TEST_CASE(payloads_that_do_not_follow_their_grammar_are_refused_and_reported) {
   session_client client{world};
   client.attach(alice, "x");

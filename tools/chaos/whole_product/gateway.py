@@ -148,7 +148,7 @@ class Gateway(Server):
         done = self.execute(
             [self.program, "id", "rotate", account.name, "--node", self.env.any_node().url, "--home", home]
         )
-        if done.returncode != 0:
+        if done.returncode != 0 or "not announced" in done.stderr:
             raise Finding("rotation-fails", f"{account.name}: {done.stderr}")
 
     def check_recipient_can_rotate(self) -> None:
@@ -160,9 +160,11 @@ class Gateway(Server):
         self.env.eventually(lambda: self.env.until("a first message", lambda: author.request("POST", path, "command")))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             rotation = pool.submit(self.rotate_keys, recipient)
-            while not rotation.done():
-                author.request("POST", path, "command")
-            rotation.result()
+            try:
+                while not rotation.done():
+                    author.request("POST", path, "command")
+            finally:
+                rotation.result()  # a failed rotation would be the cause of a refusal
 
     def check_idle_account_is_restored(self) -> None:
         """The newest idle account must be able to receive a private message, although no client has used it."""
