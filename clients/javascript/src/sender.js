@@ -366,7 +366,7 @@ export class Sender {
       const hasMoved = code === 'accepted' || link !== message.link || (index > 0 && index !== message.index)
       if (messenger && message.group && isAgain) {
         if (hasMoved) messenger.unconfirmed.addResent(message, { link, index, n })
-        this.#device.onTheSide(connection, messenger.lateMembers.reportAbsent(connection, message))
+        messenger.lateMembers.noteResentPost(connection, message)
       }
       if (isAgain && !message.isQuiet) await resends.noteAcceptedAgain(message, { link, index })
       const earlier = isAgain ? message.link : message.replaces

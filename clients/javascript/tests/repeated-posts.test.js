@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { SignetError } from '../src/errors.js'
+import { LateMembers } from '../src/messenger/late-members.js'
 import { Prover } from '../src/prover.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { start } from './restores.js'
@@ -59,7 +61,7 @@ for (const unsender of ['author', 'laptop']) {
   })
 }
 
-test('the author of a resent post is told of a member whose identity the restore has lost', async (t) => {
+async function checkLostMemberIsReported(t) {
   const { open, errors, backUp, restore } = await start(t)
   t.mock.method(Prover.prototype, 'ask', () => {})
   const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
@@ -75,4 +77,15 @@ test('the author of a resent post is told of a member whose identity the restore
   const gaps = () => errors.filter(({ code, group }) => code === 'gap' && group === id).map(({ to, tag }) => [to, tag])
   await until(() => gaps().length > 0)
   assert.deepEqual(gaps(), [[newcomer.permalink, 'resent']])
+}
+
+test('the author of a resent post is told of a member whose identity the restore has lost', checkLostMemberIsReported)
+
+test('the author is also told if the connection ends right after the post is accepted again', (t) => {
+  const { noteResentPost } = LateMembers.prototype
+  t.mock.method(LateMembers.prototype, 'noteResentPost', function (connection, message) {
+    if (message.tag === 'resent') connection.drop(new SignetError('disconnected', 'The test ends the connection'))
+    noteResentPost.call(this, connection, message)
+  })
+  return checkLostMemberIsReported(t)
 })

@@ -14,7 +14,8 @@ import { isIn, membersOf, ownerOf } from './rosters.js'
  * lost that member in the same way. This also happens if a `Leave` or a removal is sent after that member has been added again.
  *
  * Durable: `late/ID`: {members, since}. `since` is the local time at which the repair began. `former/ID`: whom the last repair has removed.
- * `leftLate/ID`: the room has had a late `Leave` of this identity.
+ * `leftLate/ID`: the room has had a late `Leave` of this identity. `resentPost/LINK`: {group, tag, unreadableOn} of a resent post, until
+ * the cluster has said which members it knows.
  */
 export class LateMembers {
   #device
@@ -78,11 +79,27 @@ export class LateMembers {
    * whose identity the restore has lost.
    * @param {import('../connection.js').Connection} connection @param {any} message of the outbox
    */
-  async reportAbsent(connection, { group, tag, link, unreadableOn = [], isQuiet, isErased }) {
+  noteResentPost(connection, { group, tag, link, unreadableOn = [], isQuiet, isErased }) {
     if (isQuiet || isErased) return
-    const { readers, messenger } = this.#device
-    const members = membersOf(messenger.groups.rosters.find(group))
+    this.#device.state.set({ [`resentPost/${link}`]: { group, tag, unreadableOn } })
+    this.#device.onTheSide(connection, this.#reportAbsent(connection, link))
+  }
+
+  /** Repeats the checks that an earlier connection did not finish. @param {import('../connection.js').Connection} connection */
+  checkResentPosts(connection) {
+    for (const [link] of this.#device.state.under('resentPost/'))
+      this.#device.onTheSide(connection, this.#reportAbsent(connection, link))
+  }
+
+  /** @param {import('../connection.js').Connection} connection @param {string} link */
+  async #reportAbsent(connection, link) {
+    const { state, readers, messenger } = this.#device
+    const { group, tag, unreadableOn } = state.get(`resentPost/${link}`)
+    const roster = messenger.groups.rosters.find(group)
+    const members = roster ? membersOf(roster) : []
     await readers.refresh(connection, members)
+    if (!state.get(`resentPost/${link}`)) return
+    state.set({ [`resentPost/${link}`]: null })
     for (const to of members) {
       const { isAbsent, able } = readers.of(to)
       if (!isAbsent || able.every((device) => unreadableOn.includes(device))) continue

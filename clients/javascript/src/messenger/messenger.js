@@ -110,6 +110,7 @@ export class Messenger {
     this.marks.flush()
     this.groups.flush()
     this.contacts.greet(connection)
+    this.lateMembers.checkResentPosts(connection)
   }
 
   /** @param {Error} error */
