@@ -29,6 +29,8 @@ function(signet_unit_tests room)
   target_compile_definitions(unit_${room} PRIVATE SIGNET_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   if(NOT room MATCHES "^(raft|replication)$")  # these play whole clusters
     target_compile_options(unit_${room} PRIVATE ${unit_test_options})
+  endif()
+  if(NOT room MATCHES "^(raft|replication|storage)$")  # these have their own, below
     target_precompile_headers(unit_${room} REUSE_FROM signet_test_headers)
   endif()
   add_test(NAME unit_${room} COMMAND unit_${room})
@@ -51,6 +53,9 @@ signet_unit_tests(actors signet_actors)
 signet_unit_tests(links signet_actors)
 signet_unit_tests(cli signet_cli)
 signet_unit_tests(gateway signet_gateway)
+signet_precompile(unit_raft boost/test/unit_test.hpp random storage/raft/core.hpp)
+signet_precompile(unit_replication boost/test/unit_test.hpp tests/support/replicator_world.hpp)
+signet_precompile(unit_storage boost/test/unit_test.hpp tests/support/view_world.hpp)
 
 # signet_compile_together(MODULE NAME...): compiles these NAME_test.cpp as one file, so the templates that they share are instantiated once.
 # Their private names must differ. A test that is in no group is compiled alone.
