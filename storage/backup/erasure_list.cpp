@@ -96,18 +96,24 @@ Id id_in(const nlohmann::json& from, const char* field) {
   return *id;
 }
 
+std::uint64_t number_in(const nlohmann::json& from, const char* field) {
+  if (!from.at(field).is_number_unsigned())
+    throw std::invalid_argument{std::string{"the field "} + field + " is not an unsigned 64-bit integer"};
+  return from.at(field).get<std::uint64_t>();
+}
+
 erasure erasure_in(const nlohmann::json& from) {
   const auto* name = std::ranges::find(erasure_names, from.at("what").get<std::string>());
   if (name == erasure_names.end())
     throw std::invalid_argument{"the field what is not person, inbox or message"};
   erasure out{static_cast<erasure::kind>(name - erasure_names.begin()), id_in<permalink>(from, "who")};
-  out.time = wall_ms{from.at("time_ms").get<std::uint64_t>()};
+  out.time = wall_ms{number_in(from, "time_ms")};
   if (out.what != erasure::kind::person)
-    out.place = from.at("place").get<std::uint64_t>();
+    out.place = number_in(from, "place");
   if (out.what == erasure::kind::message)
     out.message = id_in<link>(from, "link");
   if (out.what == erasure::kind::inbox && from.contains("since_ms"))
-    out.since = wall_ms{from.at("since_ms").get<std::uint64_t>()};
+    out.since = wall_ms{number_in(from, "since_ms")};
   return out;
 }
 
@@ -233,13 +239,12 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
                 check_json_limits(text) ? "it is not JSON, or is truncated" : "it is too large, or nested too deeply");
   if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
     return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
-  erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{said.at("since_ms").get<std::uint64_t>()},
-                   wall_ms{said.at("time_ms").get<std::uint64_t>()}};
+  erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{number_in(said, "since_ms")},
+                   wall_ms{number_in(said, "time_ms")}};
   for (const auto& each : said.at("erasures"))
     out.erasures.push_back(erasure_in(each));
   for (const auto& each : said.value("rollbacks", nlohmann::json::array()))
-    out.rollbacks.push_back(
-        {wall_ms{each.at("since_ms").get<std::uint64_t>()}, wall_ms{each.at("time_ms").get<std::uint64_t>()}});
+    out.rollbacks.push_back({wall_ms{number_in(each, "since_ms")}, wall_ms{number_in(each, "time_ms")}});
   return out;
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");
