@@ -193,18 +193,18 @@ bool leads(const bot_flags& flags) {
   return picture && picture->replica.values.leads_surely;
 }
 
-/// Whether the new release works, as far as this node can see within some seconds. Empty: yes, or nobody can say here.
-std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
+/// Why the release does not start, or an empty text if it does. Only the leader can tell, so other nodes return nothing.
+std::optional<std::string> find_trouble(const bot_flags& flags, std::uint64_t release) {
   int ready_in_a_row = 0;  // a program that ends at once is ready for a moment, again and again
   constexpr int tries_max = 400;  // a busy node needs more than a few seconds to unpack and start a large program
   for (int tries = 0; tries < tries_max; ++tries, std::this_thread::sleep_for(100ms)) {
     auto shown = ask(flags, admin::bots::show);
     if (!shown)
-      return "";
+      return std::nullopt;
     const auto here = shown->here.value_or(admin::runner_status{});
     const auto phase = here.phase;
     if (phase == "resting" && !leads(flags))
-      return "";
+      return std::nullopt;
     if (here.details.release != release || phase != "working")
       continue;
     ready_in_a_row = here.activity.host == "ready" ? ready_in_a_row + 1 : 0;
@@ -216,6 +216,10 @@ std::string find_trouble(const bot_flags& flags, std::uint64_t release) {
       return failed;
   }
   return "it has not started yet; see signet bot stats " + flags.bot;
+}
+
+void print_unchecked_start(const bot_flags& flags) {
+  std::cout << "  its start was not checked, which only the leader can do; see: signet bot tail " << flags.bot << "\n";
 }
 
 /// Any node may come to run a bot, so all of them must be able to unpack it.
@@ -271,6 +275,7 @@ int deploy(bot_flags flags, const common_flags& common) {
       return deployment_content(cluster, what);
     });
   };
+  const auto before = ask(flags, admin::bots::show);
   auto done = say();
   if (!done && done.error().code == ec::not_found) {  // the cluster does not have this program yet
     if (auto sent = upload(flags, program, *file); !sent)
@@ -285,7 +290,8 @@ int deploy(bot_flags flags, const common_flags& common) {
                  "Run npm run build, and deploy again\n";
   const auto release = done->release.value_or(0);
   const auto identity = harmless(done->bot.value_or(""));
-  const auto trouble = find_trouble(flags, release);
+  const auto checked = find_trouble(flags, release);
+  const auto trouble = checked.value_or("");
   const auto who = permalink::parse(identity);
   const auto where = home::find(common.home);
   const auto named_before = where.resolve(flags.bot);
@@ -300,11 +306,14 @@ int deploy(bot_flags flags, const common_flags& common) {
   }
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16) << "\n  identity "
             << identity << "\n";
+  if (!checked)
+    print_unchecked_start(flags);
   if (trouble.empty())
     std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   else
-    std::cout << paint(colour::red, "  the new release is not working: ") << trouble
-              << "\n  to return to the previous release:  signet bot rollback " << flags.bot << "\n";
+    std::cout << paint(colour::red, "  the new release is not working: ") << trouble << "\n";
+  if (!trouble.empty() && before)
+    std::cout << "  to return to the release that ran before:  signet bot rollback " << flags.bot << " --release " << before->release << "\n";
   return trouble.empty() ? exit_good : exit_refused;
 }
 
@@ -322,11 +331,22 @@ int rollback(bot_flags flags, const common_flags& common) {
   if (!said)
     return report(said.error(), common);
   warn_of_missing_kinds(flags, *said);
-  if (common.json)
-    print(said->raw);
-  else
-    std::cout << flags.bot << " runs release " << said->release.value_or(0) << " again\n";
-  return exit_good;
+  const auto release = said->release.value_or(0);
+  const auto checked = find_trouble(flags, release);
+  const auto trouble = checked.value_or("");
+  if (common.json) {
+    auto result = said->raw;
+    result["trouble"] = trouble;
+    print(result);
+    return trouble.empty() ? exit_good : exit_refused;
+  }
+  std::cout << flags.bot << " runs release " << release << " again\n";
+  if (!checked)
+    print_unchecked_start(flags);
+  if (!trouble.empty())
+    std::cout << paint(colour::red, "  this release is not working: ") << trouble << "\n  next:  choose one from signet bot releases "
+              << flags.bot << ", and pass it with --release\n";
+  return trouble.empty() ? exit_good : exit_refused;
 }
 
 int order(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
@@ -457,7 +477,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
 
   auto* back = named(subcommand("rollback", "Roll a bot back to an earlier release", "signet bot rollback greeter",
                                 [=, &call] { return rollback(*flags, call.flags); }));
-  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the previous one)")
+  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the one listed before the running one)")
     ->option_text("N");
   signed_as(back);
   auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",

@@ -51,6 +51,20 @@ class PythonDeployed(Sandboxed):
                 (program := self.here / "plain.py").write_text(ENDS_AT_ITS_START.format(seconds=seconds))
                 self.assertRaisesRegex(RuntimeError, '"trouble":".*exit code 7', self.order, "bot", "deploy", program)
 
+    def test_a_rollback_fails_if_its_release_does_not_start_and_a_failed_deploy_names_the_working_one(self):
+        self.start(Node())
+        (program := self.here / "plain.py").write_text('import signet_bot\nsignet_bot.Bot("plain").run()')
+        working = str(self.order("bot", "deploy", program)[0]["release"])
+        for seconds in 0, 0.1:
+            program.write_text(ENDS_AT_ITS_START.format(seconds=seconds))
+            failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
+            self.assertIn(f"signet bot rollback plain --release {working}\n", failed.stdout)
+            self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
+        self.assertRaises(RuntimeError, self.order, "bot", "deploy", program)
+        failed = self.signet("bot", "rollback", "plain", "--data", self.node.data, check=False)
+        self.assertEqual(failed.returncode, 1)
+        self.assertRegex(failed.stdout, "this release is not working: .*exit code 7")
+
 
 if __name__ == "__main__":
     unittest.main()
