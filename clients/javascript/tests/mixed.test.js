@@ -43,7 +43,8 @@ for (const [one, other] of [
 ]) {
   test(`the ${one} client writes privately to the ${other} one, and invites it as a device`, { skip }, async (t) => {
     const open = messengers(t)
-    const [author, reader] = [await open(one), await open(other)]
+    // An invitation of 0.2.0 lacks the key of a mark that is sent while it is made.
+    const [author, reader] = [await open(one), await open(other, { marks: false })]
     await author.send(reader.permalink, 'question')
     await has(reader, 'question')
     await reader.send(author.permalink, 'answer')
