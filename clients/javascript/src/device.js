@@ -13,6 +13,7 @@ import { KeyRequests } from './key-requests.js'
 import { Messenger } from './messenger/messenger.js'
 import { Missing } from './missing.js'
 import { temporary } from './outbox.js'
+import { Outcomes } from './outcomes.js'
 import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
@@ -82,6 +83,7 @@ export class Device {
     this.directory = new Directory(this.state, (news) => this.emit('device', news))
     this.keys = new ReadingKeys(this)
     this.heldFiles = new HeldFiles(this)
+    this.outcomes = new Outcomes(this)
     this.uploads.load()
     this.sender = new Sender(this)
     this.messenger = this.options.messenger ? new Messenger(this) : undefined
@@ -193,6 +195,7 @@ export class Device {
   /** @param {Connection} connection */
   begin(connection) {
     this.read()
+    this.outcomes.resume()
     this.sender.begin()
     this.uploads.resume()
     this.messenger?.begin(connection)

@@ -273,8 +273,9 @@ export class Sender {
     if (tail.n < found.from) return
     // Files and posts wait outside the outbox. They are dropped in the write that moves the lane, or a restart would send them.
     const drafts = [...uploads.dropEarlier(to), ...(messenger?.groups.dropEarlier(to) ?? [])]
+    const finishers = drafts.map((draft) => this.#prepareFinish(draft, mayHaveBeenSent(draft)))
     state.save({}).then(
-      () => drafts.forEach((draft) => this.#finish(draft, mayHaveBeenSent(draft))),
+      () => finishers.forEach((finish) => finish()),
       () => {}
     )
   }
@@ -287,10 +288,8 @@ export class Sender {
 
   #refuse(message, error) {
     message.isOpen = false
-    this.#device.state.save(this.#outbox.drop(message)).then(
-      () => this.#finish(message, error),
-      () => {}
-    )
+    const finish = this.#prepareFinish(message, error)
+    this.#device.state.save(this.#outbox.drop(message)).then(finish, () => {})
   }
 
   /** Sends what waits, a batch at a time. */
@@ -334,9 +333,10 @@ export class Sender {
           if (error?.code === 'file_missing') this.#device.messenger?.lateMembers.forwardWithoutFile(message)
         }
         await this.#noteResent(connection, batch, receipt)
+        const finishers = ended.map(({ message, error, ...outcome }) => this.#prepareFinish(message, error, outcome))
         await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
         for (const error of untrue) this.#device.report(error)
-        for (const { message, error, ...outcome } of ended) this.#finish(message, error, outcome)
+        for (const finish of finishers) finish()
         if (behind.length > 0) await this.#resume(connection, behind)
       }
     } catch (error) {
@@ -405,13 +405,9 @@ export class Sender {
     this.#receipt = receipt
   }
 
-  #finish(message, error, outcome) {
-    const { to, tag, group, sealed, unreadableOn = [], isQuiet, version } = message
-    const { events } = this.#device
-    const waiter = this.#waiters.get(message.id)
-    this.#waiters.delete(message.id)
-    if (error) this.#met.delete(to)
-    if (error && isQuiet) this.#device.messenger?.ownCopies.noteRefusal(message, error)
+  /** Call it right before the write that ends the message, and call the returned function once that write is durable. */
+  #prepareFinish(message, error, outcome) {
+    const { id, to, tag, group, sealed, unreadableOn = [], isQuiet, version } = message
     const facts = error
       ? { to, tag, status: 'refused', error }
       : {
@@ -423,9 +419,14 @@ export class Sender {
           ...(group && { group }),
           ...(version && { version })
         }
-    if (!error) Object.defineProperty(facts, 'takeBack', { value: () => this.#device.client.takeBack(facts) })
-    if (error && !waiter && !isQuiet && !events.has('outcome')) events.report(error)
-    error ? waiter?.reject(error) : waiter?.resolve(facts)
-    if (!isQuiet) events.emit('outcome', facts)
+    const report = isQuiet ? undefined : this.#device.outcomes.keep(facts, this.#waiters.has(id))
+    return () => {
+      const waiter = this.#waiters.get(id)
+      this.#waiters.delete(id)
+      if (error) this.#met.delete(to)
+      if (error && isQuiet) this.#device.messenger?.ownCopies.noteRefusal(message, error)
+      error ? waiter?.reject(error) : waiter?.resolve(facts)
+      report?.()
+    }
   }
 }

@@ -94,7 +94,7 @@ export class Uploads {
 
   /** @param {string} id @param {Upload} upload @param {Source | Promise<Source>} found @param {How} how @param {boolean} isAwaited */
   async #run(id, upload, found, how, isAwaited) {
-    const { state, store, events } = this.#device
+    const { state, store, events, outcomes } = this.#device
     const end = () =>
       state
         .save({ [`upload/${id}`]: null })
@@ -119,10 +119,11 @@ export class Uploads {
     } catch (error) {
       if (this.#device.closed) throw this.#device.closed
       this.#earlier.delete(id)
+      const { to, tag } = upload.draft
+      const isDropped = !isAwaited && how.signal.aborted // the caller of dropEarlier reports it
+      const report = isDropped ? undefined : outcomes.keep({ to, tag, status: 'refused', error }, isAwaited)
       await end()
-      if (!isAwaited && how.signal.aborted) throw error // the caller of dropEarlier reports it
-      if (!isAwaited && !events.has('outcome')) events.report(error)
-      events.emit('outcome', { to: upload.draft.to, tag: upload.draft.tag, status: 'refused', error })
+      report?.()
       throw error
     }
   }

@@ -1,0 +1,52 @@
+import { SignetError } from './errors.js'
+
+/**
+ * Reports the outcomes of messages to the application at least once.
+ *
+ * Durable: `outcome/NUMBER`, from the write that ends a message until the listeners have been called.
+ */
+export class Outcomes {
+  #device
+  #lastNumber
+  /** The rows that an earlier run has left. */
+  #unreported
+
+  /** @param {import('./device.js').Device} device */
+  constructor(device) {
+    this.#device = device
+    this.#unreported = device.state.under('outcome/')
+    this.#lastNumber = Number(this.#unreported.at(-1)?.[0] ?? 0)
+  }
+
+  /**
+   * Call it right before the write that ends the message, and call the returned function once that write is durable.
+   * @param {any} facts @param {boolean} isAwaited whether a promise of `send` also has the outcome
+   */
+  keep(facts, isAwaited) {
+    const { state, events } = this.#device
+    const { error } = facts
+    const name = error || events.has('outcome') ? String(++this.#lastNumber).padStart(15, '0') : undefined
+    if (name) state.set({ [`outcome/${name}`]: { ...facts, error: error && { ...error, message: error.message } } })
+    return () => this.#report(name, facts, isAwaited)
+  }
+
+  /** Reports the outcomes that an earlier run has stored, but may not have reported. */
+  async resume() {
+    if (this.#unreported.length === 0) return
+    await this.#device.attachment.pause(0) // the application adds its listeners
+    for (const [name, facts] of this.#unreported.splice(0)) {
+      if (this.#device.closed) return
+      if (facts.error) facts.error = Object.assign(new SignetError(facts.error.code, ''), facts.error)
+      this.#report(name, facts, false)
+    }
+  }
+
+  /** @param {string | undefined} name of its row @param {any} facts @param {boolean} isAwaited */
+  #report(name, facts, isAwaited) {
+    const { state, events, client } = this.#device
+    if (!facts.error) Object.defineProperty(facts, 'takeBack', { value: () => client.takeBack(facts) })
+    else if (!isAwaited && !events.has('outcome')) events.report(facts.error)
+    events.emit('outcome', facts)
+    if (name) state.set({ [`outcome/${name}`]: null })
+  }
+}

@@ -1,0 +1,58 @@
+// An application that crashes while its outcomes are reported gets the others after its restart.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { SignetError, memoryStore } from 'signet-client'
+import { rowsOf } from './messengers.js'
+import { Node, backupOf, peopleAt, until } from './support.js'
+
+const stranger = 'ab'.repeat(32)
+
+/** Returns a copy of the store as it was when the first outcome was reported. */
+async function crashAtFirstOutcome(open, send) {
+  const store = memoryStore()
+  const author = await open({ store })
+  let copy
+  author.on('outcome', () => (copy ??= backupOf(store)))
+  await Promise.allSettled(send(author))
+  await author.close()
+  assert.deepEqual(await rowsOf(store, 'outcome/'), [])
+  return copy
+}
+
+test('outcomes survive a crash', async (t) => {
+  const node = await Node.start()
+  const open = peopleAt(t, node)
+  t.after(() => node.end())
+  const reader = await open()
+
+  await t.test('accepted messages are reported in order, and can be unsent', async () => {
+    const tags = ['first', 'second', 'third']
+    const send = (author) => tags.map((tag) => author.send(reader.permalink, 'text', { tag }))
+    const outcomes = []
+    const store = await crashAtFirstOutcome(open, send)
+    const author = await open({ store })
+    author.on('outcome', (outcome) => outcomes.push(outcome))
+    await until(() => outcomes.length >= tags.length)
+    assert.deepEqual(
+      outcomes.map(({ tag, status }) => `${tag} ${status}`),
+      tags.map((tag) => `${tag} accepted`)
+    )
+    assert.equal(await outcomes[1].takeBack(), 'erased')
+    await until(async () => (await rowsOf(store, 'outcome/')).length === 0)
+  })
+
+  for (const privacy of ['required', 'off']) {
+    await t.test(`a refusal is an error if nobody listens for outcomes (privacy ${privacy})`, async () => {
+      const send = (author) => [author.send(stranger, 'text', { tag: 'lost', privacy })]
+      const errors = []
+      const store = await crashAtFirstOutcome(open, send)
+      const author = await open({ store })
+      author.on('error', (error) => errors.push(error))
+      await until(() => errors.length > 0)
+      const [error] = errors
+      assert.ok(error instanceof SignetError)
+      assert.deepEqual([error.code, error.to, error.tag], ['not_for_here', stranger, 'lost'])
+      assert.match(error.message, /was refused/)
+    })
+  }
+})
