@@ -3,7 +3,8 @@ import { SignetError } from './errors.js'
 /**
  * Reports the outcomes of messages to the application at least once.
  *
- * Durable: `outcome/NUMBER`, from the write that ends a message until the listeners have been called.
+ * Durable: `outcome/NUMBER`, from the write that ends a message until the listeners have been called. An accepted message needs
+ * no row if the application has no listener.
  */
 export class Outcomes {
   #device

@@ -64,6 +64,8 @@ class PythonDeployed(Sandboxed):
         failed = self.signet("bot", "rollback", "plain", "--data", self.node.data, check=False)
         self.assertEqual(failed.returncode, 1)
         self.assertRegex(failed.stdout, "this release is not working: .*exit code 7")
+        self.order("bot", "pause", "plain")
+        self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
 
 
 if __name__ == "__main__":
