@@ -64,6 +64,13 @@ add_subdirectory(storage)
 add_subdirectory(actors)
 add_subdirectory(tools/cli)
 
+# These libraries take long to compile, and the tests spend little time in their code. -Og compiles them faster than -O1.
+if(NOT SIGNET_SANITIZE)
+  foreach(library IN ITEMS signet_actors signet_cli signet_client signet_gateway)
+    target_compile_options(${library} PRIVATE $<$<CONFIG:Dev>:-Og>)
+  endforeach()
+endif()
+
 add_executable(signet tools/cli/main.cpp)
 target_link_libraries(signet PRIVATE signet_cli signet_actors signet_flags)
 include(InstallNode)
