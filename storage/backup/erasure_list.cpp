@@ -2,6 +2,7 @@
 
 #include "messages/security_events.hpp"
 #include "messages/util/json_input.hpp"
+#include "storage/lmdb/row_checks.hpp"
 #include "storage/retention/copies.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"
@@ -229,6 +230,7 @@ nlohmann::json to_json(const erasure_list& what) {
                      {"erasures", std::move(erasures)}};
   for (const auto& each : what.rollbacks)
     out["rollbacks"].push_back({{"since_ms", value(each.last_before)}, {"time_ms", value(each.first_after)}});
+  out["checksum"] = to_hex(lmdb::check_of(erasure_list_format, {}, as_bytes(out.dump())));
   return out;
 }
 
@@ -237,6 +239,8 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
   if (said.is_discarded())
     return fail(ec::malformed,
                 check_json_limits(text) ? "it is not JSON, or is truncated" : "it is too large, or nested too deeply");
+  if (text.find('\0') != std::string_view::npos) // the parser ignores everything after it
+    return fail(ec::malformed, "it contains a NUL byte");
   if (said.at("format") != erasure_list_format || !said.at("erasures").is_array())
     return fail(ec::malformed, "its format is not " + std::string{erasure_list_format});
   erasure_list out{id_in<cluster_id>(said, "cluster"), wall_ms{number_in(said, "since_ms")},
@@ -245,6 +249,8 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
     out.erasures.push_back(erasure_in(each));
   for (const auto& each : said.value("rollbacks", nlohmann::json::array()))
     out.rollbacks.push_back({wall_ms{number_in(each, "since_ms")}, wall_ms{number_in(each, "time_ms")}});
+  if (said.contains("checksum") && said.at("checksum") != to_json(out).at("checksum"))
+    return fail(ec::corrupt, "its checksum does not match, so it is damaged or was edited");
   return out;
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");

@@ -5,9 +5,11 @@
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
 //    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX,
 //                  "since_ms": N}],
-//    "rollbacks": [{"since_ms": N, "time_ms": N}]}
+//    "rollbacks": [{"since_ms": N, "time_ms": N}], "checksum": HEX}
 //
 // "rollbacks" is absent unless the cluster was restored. The list names identities and links, and no contents.
+// "checksum" is that of a row (storage/README.md) with the format as table name, an empty key, and as value the other
+// fields in compact JSON with sorted keys. An operator may remove it to apply a damaged or edited list.
 
 #include "messages/entries/deletions.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -42,7 +44,7 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
 
 nlohmann::json to_json(const erasure& what);
 nlohmann::json to_json(const erasure_list& what);
-/// malformed: says what is wrong.
+/// malformed: says what is wrong. corrupt: the checksum does not match.
 result<erasure_list> read_erasure_list(std::string_view text);
 
 } // namespace signet::storage

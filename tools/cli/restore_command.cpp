@@ -111,6 +111,10 @@ result<storage::erasure_list> read_erasures(const std::vector<std::string>& file
     const auto list = read_saved_text(file, list_bytes_max).and_then([](const bytes& text) {
       return storage::read_erasure_list(as_text(text));
     });
+    if (!list && list.error().code == ec::corrupt)
+      return fail(ec::configuration, "cannot use the erasure list " + file + ": " + list.error().context +
+                                         ". Use another copy. If you have none, remove the field \"checksum\" to apply "
+                                         "the list as it is; some erased data may then be readable again");
     if (!list)
       return fail(ec::configuration, "cannot read the erasure list " + file + ": " + render(list.error()) +
                                          ". Export it with: signet retention erasures");

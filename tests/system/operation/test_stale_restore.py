@@ -255,9 +255,11 @@ class Deletions(Operating):
         (a,) = self.found("a")
         self.order("backup", self.here / "old")
         good = self.try_order("retention", "erasures").stdout
+        without_checksum = json.dumps({name: value for name, value in json.loads(good).items() if name != "checksum"})
         for text, why in (
             (good[:-10], "truncated"),
-            (good.replace(self.cluster.id, "ab" * 16), "belongs to cluster"),
+            (good.replace('"since_ms":0', '"since_ms":1'), "checksum does not match"),
+            (without_checksum.replace(self.cluster.id, "ab" * 16), "belongs to cluster"),
             ("[" * 100_000, "nested"),
         ):
             (self.here / "list").write_text(text)

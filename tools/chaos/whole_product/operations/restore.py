@@ -1,7 +1,10 @@
 """Loses every store, and restores all nodes from a backup that is some rounds old."""
+import json
 import random
 import shutil
 import time
+
+from chaos_cluster import Node
 
 from ..bucket_checks import note_rolled_back_objects
 from ..model import Finding
@@ -15,6 +18,15 @@ def usable_backups(env: Environment) -> list[tuple[str, float, list[str]]]:
 
 def is_possible(env: Environment) -> bool:
     return bool(usable_backups(env))
+
+
+def restore_with_damaged_list(env: Environment, file: str, erasures: str, node: Node) -> None:
+    damaged = env.cluster.directory / "damaged-erasures.json"
+    fields = json.loads(erasures)
+    damaged.write_text(json.dumps({**fields, "erasures": fields["erasures"][1:], "time_ms": fields["time_ms"] ^ 1}))
+    words = *backup.restore_words(env, file), "--name", node.name, "--erasures", damaged
+    if "checksum does not match" not in env.try_command("restore", *words, node=node).stderr:
+        raise Finding("false-success", "a restore does not refuse a damaged erasure list")
 
 
 def run(env: Environment, rng: random.Random) -> None:
@@ -36,6 +48,8 @@ def run(env: Environment, rng: random.Random) -> None:
         for path in node.data.iterdir():
             if path.name not in kept:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
+        if erasures.returncode == 0 and node is env.cluster.nodes[-1]:
+            restore_with_damaged_list(env, file, erasures.stdout, node)
         done = env.try_command(
             "restore",
             *backup.restore_words(env, file),
