@@ -244,6 +244,7 @@ export class Device {
       const late = this.attachment.pause(closingMsMax)
       await Promise.race([Promise.all([this.account.flush(), this.sender?.whenOwnNotesSent(closingMsMax)]), late])
       await this.attachment.connection?.close(error)
+      this.outcomes.close()
     }
     await this.stop(error)
   }

@@ -47,15 +47,21 @@ export class Events {
     return this.listeners[event].length > 0
   }
 
-  /** @param {string} event @param {unknown[]} values */
+  /**
+   * @param {string} event @param {unknown[]} values
+   * @returns {{ hasThrown: boolean, results: any[] }} `results` are the values that the listeners have returned
+   */
   emit(event, ...values) {
+    const emitted = { hasThrown: false, results: /** @type {any[]} */ ([]) }
     for (const listener of this.listeners[event]) {
       try {
-        listener(...values)
+        emitted.results.push(listener(...values))
       } catch (problem) {
+        emitted.hasThrown = true
         console.error(`signet: the listener of ${event} threw`, problem)
       }
     }
+    return emitted
   }
 
   /** Nothing goes wrong silently. */

@@ -3,14 +3,16 @@ import { SignetError } from './errors.js'
 /**
  * Reports the outcomes of messages to the application at least once.
  *
- * Durable: `outcome/NUMBER`, from the write that ends a message until the listeners have been called. An accepted message needs
- * no row if the application has no listener.
+ * Durable: `outcome/NUMBER`, from the write that ends a message until the listeners have finished without an error. An accepted
+ * message needs no row if the application has no listener.
  */
 export class Outcomes {
   #device
   #lastNumber
   /** The rows that an earlier run has left. */
   #unreported
+  /** The names of the rows whose asynchronous listeners are running. */
+  #running = new Set()
 
   /** @param {import('./device.js').Device} device */
   constructor(device) {
@@ -42,12 +44,28 @@ export class Outcomes {
     }
   }
 
+  /** A listener may itself wait for the client to close, so those that are still running count as finished. */
+  close() {
+    for (const name of this.#running) this.#remove(name)
+  }
+
   /** @param {string | undefined} name of its row @param {any} facts @param {boolean} isAwaited */
   #report(name, facts, isAwaited) {
-    const { state, events, client } = this.#device
+    const { events, client } = this.#device
     if (!facts.error) Object.defineProperty(facts, 'takeBack', { value: () => client.takeBack(facts) })
     else if (!isAwaited && !events.has('outcome')) events.report(facts.error)
-    events.emit('outcome', facts)
-    if (name) state.set({ [`outcome/${name}`]: null })
+    const { hasThrown, results } = events.emit('outcome', facts)
+    if (!name || hasThrown) return
+    if (!results.some((result) => typeof result?.then === 'function')) return this.#remove(name)
+    this.#running.add(name)
+    // As for any other event, a listener's rejection is an unhandled one.
+    Promise.all(results)
+      .finally(() => this.#running.delete(name))
+      .then(() => this.#device.closed || this.#remove(name))
+  }
+
+  /** @param {string} name */
+  #remove(name) {
+    this.#device.state.set({ [`outcome/${name}`]: null })
   }
 }

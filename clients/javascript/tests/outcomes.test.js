@@ -41,6 +41,38 @@ test('outcomes survive a crash', async (t) => {
     await until(async () => (await rowsOf(store, 'outcome/')).length === 0)
   })
 
+  const unfinished = {
+    'is still running': () => new Promise(() => {}),
+    'has thrown': () => assert.fail('the listener of this test fails')
+  }
+  for (const [state, listener] of Object.entries(unfinished)) {
+    await t.test(`an outcome is repeated if its listener ${state}, until one has finished`, async (t) => {
+      t.mock.method(console, 'error', () => {})
+      const original = memoryStore()
+      const crashing = await open({ store: original })
+      crashing.on('outcome', listener)
+      for (const tag of ['first', 'second']) await crashing.send(reader.permalink, 'text', { tag })
+      const store = await backupOf(original)
+      await crashing.close()
+
+      const tags = []
+      const author = await open({ store })
+      author.on('outcome', async ({ tag }) => tags.push(tag))
+      await until(async () => (await rowsOf(store, 'outcome/')).length === 0)
+      assert.deepEqual(tags, ['first', 'second'])
+    })
+  }
+
+  await t.test('an outcome is not repeated if its listener has closed the client', async () => {
+    const store = memoryStore()
+    const author = await open({ store })
+    let closed
+    author.on('outcome', () => (closed = author.close()))
+    await author.send(reader.permalink, 'text')
+    await closed
+    assert.deepEqual(await rowsOf(store, 'outcome/'), [])
+  })
+
   for (const privacy of ['required', 'off']) {
     await t.test(`a refusal is an error if nobody listens for outcomes (privacy ${privacy})`, async () => {
       const send = (author) => [author.send(stranger, 'text', { tag: 'lost', privacy })]

@@ -254,7 +254,7 @@ export interface Events {
   missing: (missing: Missing) => void
   /** Acknowledged when all listeners have finished. One message at a time, in order; a listener that throws is called again. */
   message: (message: Message) => unknown
-  /** What became of a message, also of one that an earlier run has sent. */
+  /** What became of a message, also of one that an earlier run has sent. If a listener fails or is interrupted by a crash, the next `open` reports it again. */
   outcome: (outcome: Outcome) => void
   /** `connecting` and `closed` come with the reason. After `closed` the client does not reconnect. */
   state: (state: State, reason?: SignetError) => void
@@ -270,7 +270,7 @@ export class Signet {
   readonly permalink: string
   /** Public key of this device. */
   readonly device: string
-  /** Number of messages that have no outcome yet. */
+  /** Number of messages that are not yet accepted or refused. */
   readonly pending: number
   readonly isConnected: boolean
   /** While true, a dead connection is detected within 30 s; otherwise the client sends no pings. In a page, it follows the visibility unless you set it. */
