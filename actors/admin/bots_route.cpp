@@ -11,6 +11,7 @@
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
+#include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -329,6 +330,10 @@ private:
     auto done = say(bot_ordered_entry(order), "release " + to_string(index));
     if (done)
       done->release = value(index);
+    else if (done.error().code == ec::not_found)
+      done.error().context += ". A bot keeps its last " + std::to_string(storage::bot_releases_kept) +
+                              " releases; choose one from signet bot releases " + name +
+                              ", or deploy the program again";
     return done;
   }
 

@@ -1,13 +1,10 @@
 // signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
 
-#include "actors/bots/program_archive.hpp"
-#include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_asking.hpp"
 #include "tools/cli/bot_commands.hpp"
-#include "tools/cli/bot_directory.hpp"
-#include "tools/cli/bot_program.hpp"
+#include "tools/cli/bot_deploy_command.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -132,222 +129,7 @@ int tail(const bot_flags& flags, const common_flags& common) {
   }
 }
 
-// ---- deploying -------------------------------------------------------------------------------------------------------
-
-/// Who says what a bot runs, if the node is not to sign.
-struct owner_key {
-  cluster_id cluster;
-  signing_key key;
-};
-result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common_flags& common) {
-  if (flags.as.empty())
-    return std::optional<owner_key>{};
-  auto picture = ask_status(flags.data);
-  if (!picture)
-    return tl::make_unexpected(picture.error());
-  const auto cluster = cluster_id::parse(picture->cluster);
-  const auto at = home::find(common.home);
-  auto who = at.load(flags.as);
-  if (!who || !cluster)
-    return tl::make_unexpected(who ? error{ec::malformed, "the node names no cluster"} : who.error());
-  auto key = at.load_key(*who, key_purpose::sign);
-  if (!key)
-    return tl::make_unexpected(key.error());
-  return owner_key{*cluster, std::move(*key)};
-}
-
-/// Says what a bot runs. Each time is a step of its own; this node may hear of the newest one a moment after the others.
-/// `content`: what the owner signs for a step.
-template <class Request>
-result<node_answer<admin::bots::applied>> say_what_runs(const bot_flags& flags, const admin::endpoint<Request, admin::bots::applied>& to,
-                                                        Request request, const std::optional<owner_key>& owner,
-                                                        const std::function<bytes(const cluster_id&, std::uint64_t)>& content) {
-  for (int tries = 0;; ++tries, std::this_thread::sleep_for(100ms)) {
-    if (owner) {
-      const auto shown = ask(flags, admin::bots::show);
-      const auto step = (shown ? shown->step : 0) + 1;
-      request.owner = admin::bots::owner_signature{.step = step, .signer = owner->key.public_half().hex(),
-                                                   .signature = owner->key.sign(label::deployment, content(owner->cluster, step)).hex()};
-    }
-    auto done = ask(flags, to, request);
-    if (done || done.error().code != ec::version_conflict || tries == 20)
-      return done;
-  }
-}
-
-/// Every part again is harmless: programs are named by their content.
-status upload(const bot_flags& flags, const digest& program, bytes_view file) {
-  for (std::size_t part = 0, at = 0; at < file.size(); ++part, at += program_part_bytes) {
-    const auto data = file.subspan(at, std::min(program_part_bytes, file.size() - at));
-    const admin::bots::store_request what{.program = program.hex(), .size = file.size(), .part = static_cast<std::uint32_t>(part),
-                                          .data = to_base64url(data)};
-    if (auto stored = ask_node(flags.data, admin::bots::store, what); !stored)
-      return tl::make_unexpected(stored.error());
-  }
-  return {};
-}
-
-/// Then bots work on this node, as soon as they have heard so.
-bool leads(const bot_flags& flags) {
-  const auto picture = ask_status(flags.data);
-  return picture && picture->replica.values.leads_surely;
-}
-
-/// Why the release does not start, or an empty text if it does. Only the leader can tell, so other nodes return nothing.
-std::optional<std::string> find_trouble(const bot_flags& flags, std::uint64_t release) {
-  int ready_in_a_row = 0;  // a program that ends at once is ready for a moment, again and again
-  constexpr int tries_max = 400;  // a busy node needs more than a few seconds to unpack and start a large program
-  for (int tries = 0; tries < tries_max; ++tries, std::this_thread::sleep_for(100ms)) {
-    auto shown = ask(flags, admin::bots::show);
-    if (!shown)
-      return std::nullopt;
-    const auto here = shown->here.value_or(admin::runner_status{});
-    const auto phase = here.phase;
-    if (phase == "resting" && !leads(flags))
-      return std::nullopt;
-    if (here.details.release != release || phase != "working")
-      continue;
-    ready_in_a_row = here.activity.host == "ready" ? ready_in_a_row + 1 : 0;
-    if (ready_in_a_row == 4)
-      return "";
-    // The two differ for a failed handler or request, which can be that of a turn on an earlier release.
-    const bool has_process_failed = here.activity.last_cause == here.details.last_failure;
-    if (const auto failed = harmless(here.details.last_failure); !failed.empty() && has_process_failed && tries > 5)
-      return failed;
-  }
-  return "it has not started yet; see signet bot stats " + flags.bot;
-}
-
-void print_unchecked_start(const bot_flags& flags) {
-  std::cout << "  its start was not checked, which only the leader can do; see: signet bot tail " << flags.bot << "\n";
-}
-
-/// Any node may come to run a bot, so all of them must be able to unpack it.
-status check_archives_supported(const bot_flags& flags) {
-  std::uint64_t level = 0;
-  for (int tries = 0; tries < 20; ++tries, std::this_thread::sleep_for(100ms)) {  // a new cluster raises its level in a moment
-    const auto picture = ask_status(flags.data);
-    if (!picture)
-      return tl::make_unexpected(picture.error());
-    level = picture->replica.values.level;
-    if (level >= level_of_program_archives)
-      return {};
-  }
-  return fail(ec::configuration, "cannot deploy " + flags.file + ": it needs cluster feature level " +
-      std::to_string(level_of_program_archives) + ", and this cluster is at level " + std::to_string(std::max<std::uint64_t>(level, 1)) +
-      ". Upgrade every node first; signet cluster status shows the level of each");
-}
-
-void warn_of_missing_kinds(const bot_flags& flags, const admin::bots::applied& done) {
-  for (const auto& kind : done.missing_kinds)
-    std::cerr << "signet: warning: this release has no actor kind \"" << harmless(kind)
-              << "\", which pinned invocations, pending mail or timers may still need; such work becomes a dead letter. "
-                 "Deploy a release that keeps the kind, or see: signet bot releases " << flags.bot << "\n";
-}
-
-int deploy(bot_flags flags, const common_flags& common) {
-  auto file = read_program_file(flags.file);
-  if (!file)
-    return report(file.error(), common);
-  auto manifest = describe_program(flags.file);
-  if (!manifest)
-    return report(manifest.error(), common);
-  if (auto supported = is_program_archive(*file) ? check_archives_supported(flags) : status{}; !supported)
-    return report(supported.error(), common);
-  const auto program = hash(label::program, *file);
-  flags.bot = manifest->name;
-  if (const auto runs = flags.changed_fields ? fail(ec::not_found) : load_program(flags))
-    if (const auto field = find_changed_field(*runs, *file))
-      return report({ec::configuration, *field + ", so the stored state would be misread. Give the new field a new number; if it was only "
-          "renamed, deploy with --changed-fields"}, common);
-
-  bot_deployment what;
-  what.name = manifest->name;
-  what.program = program;
-  what.manifest = bots::to_text(*manifest);
-  const admin::bots::deploy_request request{.program = program.hex(), .manifest = what.manifest, .allow_network = flags.allow_network};
-  const auto owner = find_owner(flags, common);
-  if (!owner)
-    return report(owner.error(), common);
-  const auto say = [&] {
-    return say_what_runs(flags, admin::bots::deploy, request, *owner, [&](const cluster_id& cluster, std::uint64_t step) {
-      what.step = step;
-      return deployment_content(cluster, what);
-    });
-  };
-  const auto before = ask(flags, admin::bots::show);
-  auto done = say();
-  if (!done && done.error().code == ec::not_found) {  // the cluster does not have this program yet
-    if (auto sent = upload(flags, program, *file); !sent)
-      return report(sent.error(), common);
-    done = say();
-  }
-  if (!done)
-    return report(done.error(), common);
-  warn_of_missing_kinds(flags, *done);
-  if (const auto source = find_uncompiled_source(flags.file))
-    std::cerr << "signet: warning: " << harmless(source->string()) << " has changed since the last build, so this release lacks that change. "
-                 "Run npm run build, and deploy again\n";
-  const auto release = done->release.value_or(0);
-  const auto identity = harmless(done->bot.value_or(""));
-  const auto checked = find_trouble(flags, release);
-  const auto trouble = checked.value_or("");
-  const auto who = permalink::parse(identity);
-  const auto where = home::find(common.home);
-  const auto named_before = where.resolve(flags.bot);
-  auto alias = who && flags.is_trial ? where.offer_alias(flags.bot, *who) : flags.bot;
-  if (who && !flags.is_trial && !where.set_alias(flags.bot, *who))  // so that --to NAME works here
-    alias = who->hex();
-  else if (who && !flags.is_trial && named_before && *named_before != *who)
-    std::cerr << "signet: warning: in this home, " << flags.bot << " now names the bot and no longer " << named_before->hex() << "\n";
-  if (common.json) {
-    print({{"bot", flags.bot}, {"identity", identity}, {"release", release}, {"program", program.hex()}, {"trouble", trouble}});
-    return trouble.empty() ? exit_good : exit_refused;
-  }
-  std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16) << "\n  identity "
-            << identity << "\n";
-  if (!checked)
-    print_unchecked_start(flags);
-  if (trouble.empty())
-    std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
-  else
-    std::cout << paint(colour::red, "  the new release is not working: ") << trouble << "\n";
-  if (!trouble.empty() && before)
-    std::cout << "  to return to the release that ran before:  signet bot rollback " << flags.bot << " --release " << before->release << "\n";
-  return trouble.empty() ? exit_good : exit_refused;
-}
-
-int rollback(bot_flags flags, const common_flags& common) {
-  const auto owner = find_owner(flags, common);
-  if (!owner)
-    return report(owner.error(), common);
-  if (flags.release == 0 && *owner)  // he signs which one
-    if (const auto shown = ask(flags, admin::bots::show))
-      flags.release = shown->before;
-  const auto said = say_what_runs(flags, admin::bots::release, {.index = flags.release}, *owner,
-                                  [&](const cluster_id& cluster, std::uint64_t step) {
-                                    return rollback_content(cluster, flags.bot, step, log_index{flags.release});
-                                  });
-  if (!said)
-    return report(said.error(), common);
-  warn_of_missing_kinds(flags, *said);
-  const auto release = said->release.value_or(0);
-  const auto checked = find_trouble(flags, release);
-  const auto trouble = checked.value_or("");
-  if (common.json) {
-    auto result = said->raw;
-    result["trouble"] = trouble;
-    print(result);
-    return trouble.empty() ? exit_good : exit_refused;
-  }
-  std::cout << flags.bot << " runs release " << release << " again\n";
-  if (!checked)
-    print_unchecked_start(flags);
-  if (!trouble.empty())
-    std::cout << paint(colour::red, "  this release is not working: ") << trouble << "\n  next:  choose one from signet bot releases "
-              << flags.bot << ", and pass it with --release\n";
-  return trouble.empty() ? exit_good : exit_refused;
-}
+// ---- operating -------------------------------------------------------------------------------------------------------
 
 int order(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
   admin::bots::control_request request{.letter = flags.letter};
@@ -405,15 +187,6 @@ int show_user(const bot_flags& flags, const common_flags& common) {
 }
 
 } // namespace
-
-int deploy_bot(const std::filesystem::path& data, const std::string& file, const std::string& as, const common_flags& common) {
-  bot_flags flags;
-  flags.data = data.string();
-  flags.file = file;
-  flags.as = as;
-  flags.allow_network = flags.changed_fields = flags.is_trial = true;  // whoever tries his own program
-  return deploy(std::move(flags), common);
-}
 
 status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common,
                      const std::string& of) {

@@ -35,6 +35,14 @@ def work(c):
 
 bot.run()
 """
+ENDS_WHILE_LOADING = """
+import sys, time
+if "--describe" not in sys.argv:
+    end = time.monotonic() + 1
+    while time.monotonic() < end:
+        pass
+    sys.exit(7)
+"""
 
 
 class Placement(Operating):
@@ -141,6 +149,19 @@ class Placement(Operating):
         # On an overloaded machine, an election or a timeout can also repeat a turn, so a stop gets three attempts.
         for stops_leader in (False, True):
             self.assertTrue(any(self.runs_during_stop(stops_leader) == 1 for _ in range(3)), "the turn has run twice")
+
+    def test_a_follower_reports_a_release_that_does_not_start(self) -> None:
+        leader, self.node = self.node, next(each for each in self.cluster.members if each is not self.node)
+        self.wait_for_hosts(*self.cluster.members)
+        working = self.order("bot", "stats", "mill")[0]["release"]
+        (self.here / "mill.py").write_text(ENDS_WHILE_LOADING + PROGRAM)
+        failed = self.try_order("bot", "deploy", self.here / "mill.py")
+        self.assertEqual(failed.returncode, 1)
+        self.assertRegex(failed.stdout, f"(?s)is not working: .*exit code 7.*rollback mill --release {working}")
+        (done,) = self.order("bot", "rollback", "mill")
+        self.assertEqual((done["release"], done["checked"], done["trouble"]), (working, True, ""))
+        self.node = leader
+        self.work_everywhere()
 
 
 if __name__ == "__main__":

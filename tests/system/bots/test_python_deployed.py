@@ -60,12 +60,17 @@ class PythonDeployed(Sandboxed):
             failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
             self.assertIn(f"signet bot rollback plain --release {working}\n", failed.stdout)
             self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
-        self.assertRaises(RuntimeError, self.order, "bot", "deploy", program)
+        for _ in "the release before works", "the release before is the same, and fails":
+            failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
+            self.assertEqual(failed.returncode, 1)
+        self.assertIn("choose a release from signet bot releases plain", failed.stdout)
         failed = self.signet("bot", "rollback", "plain", "--data", self.node.data, check=False)
         self.assertEqual(failed.returncode, 1)
         self.assertRegex(failed.stdout, "this release is not working: .*exit code 7")
         self.order("bot", "pause", "plain")
         self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
+        failed = self.signet("bot", "rollback", "plain", "--release", 1, "--data", self.node.data, check=False)
+        self.assertIn("keeps its last 5 releases", failed.stderr)
 
 
 if __name__ == "__main__":

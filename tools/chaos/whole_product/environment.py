@@ -85,12 +85,15 @@ class Environment:
         room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
         self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
 
-    def deploy_tally(self) -> None:
+    def write_tally(self, preamble: str = "") -> pathlib.Path:
+        """Returns the program of a new release."""
         program = self.cluster.directory / "tally.py"
-        program.write_text(
-            pathlib.Path(__file__).with_name("tally.py").read_text().replace("VERSION", str(time.time_ns()))
-        )
-        self.bots["tally"] = self.command("bot", "deploy", program)["identity"]
+        source = pathlib.Path(__file__).with_name("tally.py").read_text()
+        program.write_text(preamble + source.replace("VERSION", str(time.time_ns())))
+        return program
+
+    def deploy_tally(self) -> None:
+        self.bots["tally"] = self.command("bot", "deploy", self.write_tally())["identity"]
 
     def close(self, failed: bool) -> None:
         self.cleanup.close()

@@ -1,12 +1,26 @@
-"""Deploys another release of the counting bot and of the shop, and releases of the bank that make other calls. It may roll the bank back."""
+"""Deploys another release of the counting bot and of the shop, and releases of the bank that make other calls. It may roll the bank back.
+
+The counting bot first gets a release that does not start. Its messages must wait for the next one.
+"""
 import json
 import random
 
 from ..banking import bank_of
 from ..environment import Environment
+from ..model import Finding
+
+EXITS_AT_START = 'import sys\nif "--describe" not in sys.argv:\n    sys.exit(7)\n'
+
+
+def deploy_failing_release(env: Environment) -> None:
+    done = env.try_command("bot", "deploy", env.write_tally(EXITS_AT_START))
+    if done.returncode == 0 and json.loads(done.stdout)["checked"]:
+        raise Finding("false-success", "a release that exits at its start is reported as working")
 
 
 def run(env: Environment, rng: random.Random) -> None:
+    if not env.newer:
+        deploy_failing_release(env)
     env.deploy_tally()
     if "shop" in env.state:
         env.state["shop"].deploy()
