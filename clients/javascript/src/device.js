@@ -242,9 +242,13 @@ export class Device {
       this.#interrupt()
       await Promise.all([this.inbox.stop(closingMsMax), this.messenger?.contacts.sayGoodbye()])
       const late = this.attachment.pause(closingMsMax)
-      await Promise.race([Promise.all([this.account.flush(), this.sender?.whenOwnNotesSent(closingMsMax)]), late])
+      const unfinished = [
+        this.account.flush(),
+        this.sender?.whenOwnNotesSent(closingMsMax),
+        this.outcomes.whenReported()
+      ]
+      await Promise.race([Promise.all(unfinished), late])
       await this.attachment.connection?.close(error)
-      this.outcomes.close()
     }
     await this.stop(error)
   }

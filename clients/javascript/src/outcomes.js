@@ -11,7 +11,7 @@ export class Outcomes {
   #lastNumber
   /** The rows that an earlier run has left. */
   #unreported
-  /** The names of the rows whose asynchronous listeners are running. */
+  /** A promise for each outcome whose asynchronous listeners are running. */
   #running = new Set()
 
   /** @param {import('./device.js').Device} device */
@@ -44,9 +44,9 @@ export class Outcomes {
     }
   }
 
-  /** A listener may itself wait for the client to close, so those that are still running count as finished. */
-  close() {
-    for (const name of this.#running) this.#remove(name)
+  /** Resolves when the listeners that are running now have finished or failed. */
+  whenReported() {
+    return Promise.all(this.#running)
   }
 
   /** @param {string | undefined} name of its row @param {any} facts @param {boolean} isAwaited */
@@ -54,18 +54,20 @@ export class Outcomes {
     const { events, client } = this.#device
     if (!facts.error) Object.defineProperty(facts, 'takeBack', { value: () => client.takeBack(facts) })
     else if (!isAwaited && !events.has('outcome')) events.report(facts.error)
+    const wasClosing = this.#device.isClosing
     const { hasThrown, results } = events.emit('outcome', facts)
-    if (!name || hasThrown) return
-    if (!results.some((result) => typeof result?.then === 'function')) return this.#remove(name)
-    this.#running.add(name)
-    // As for any other event, a listener's rejection is an unhandled one.
-    Promise.all(results)
-      .finally(() => this.#running.delete(name))
-      .then(() => this.#device.closed || this.#remove(name))
+    const finish = () => hasThrown || this.#remove(name)
+    // A listener that has called close() may be waiting for it, so close() must not wait for the listener.
+    const hasCalledClose = !wasClosing && this.#device.isClosing
+    if (hasCalledClose || !results.some((result) => typeof result?.then === 'function')) return finish()
+    const running = Promise.all(results)
+      .then(finish, (problem) => console.error('signet: the listener of outcome threw', problem))
+      .finally(() => this.#running.delete(running))
+    this.#running.add(running)
   }
 
-  /** @param {string} name */
+  /** @param {string | undefined} name */
   #remove(name) {
-    this.#device.state.set({ [`outcome/${name}`]: null })
+    if (name) this.#device.state.set({ [`outcome/${name}`]: null })
   }
 }

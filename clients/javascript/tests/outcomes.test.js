@@ -1,6 +1,7 @@
 // An application that crashes while its outcomes are reported gets the others after its restart.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError, memoryStore } from 'signet-client'
 import { rowsOf } from './messengers.js'
 import { Node, backupOf, peopleAt, until } from './support.js'
@@ -43,17 +44,17 @@ test('outcomes survive a crash', async (t) => {
 
   const unfinished = {
     'is still running': () => new Promise(() => {}),
-    'has thrown': () => assert.fail('the listener of this test fails')
+    'has thrown': () => assert.fail('the listener of this test fails'),
+    'has rejected': async () => assert.fail('the listener of this test fails')
   }
   for (const [state, listener] of Object.entries(unfinished)) {
     await t.test(`an outcome is repeated if its listener ${state}, until one has finished`, async (t) => {
       t.mock.method(console, 'error', () => {})
-      const original = memoryStore()
-      const crashing = await open({ store: original })
-      crashing.on('outcome', listener)
-      for (const tag of ['first', 'second']) await crashing.send(reader.permalink, 'text', { tag })
-      const store = await backupOf(original)
-      await crashing.close()
+      const store = memoryStore()
+      const first = await open({ store })
+      first.on('outcome', listener)
+      for (const tag of ['first', 'second']) await first.send(reader.permalink, 'text', { tag })
+      await first.close()
 
       const tags = []
       const author = await open({ store })
@@ -62,6 +63,15 @@ test('outcomes survive a crash', async (t) => {
       assert.deepEqual(tags, ['first', 'second'])
     })
   }
+
+  await t.test('close() waits for an asynchronous listener', async () => {
+    const store = memoryStore()
+    const author = await open({ store })
+    author.on('outcome', () => sleep(200))
+    await author.send(reader.permalink, 'text')
+    await author.close()
+    assert.deepEqual(await rowsOf(store, 'outcome/'), [])
+  })
 
   await t.test('an outcome is not repeated if its listener has closed the client', async () => {
     const store = memoryStore()
