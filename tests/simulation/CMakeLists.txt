@@ -28,3 +28,9 @@ add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,32,60,89,143,
 add_test(NAME simulation_a_run_is_a_function_of_its_seed COMMAND simulation --same 1..${same})
 add_test(NAME simulation_scenarios COMMAND simulation --scenarios)
 set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_a_function_of_its_seed simulation_scenarios PROPERTIES TIMEOUT 600)
+
+# A harness that cannot catch a known bug is broken.
+if(NOT SIGNET_SANITIZE)
+  add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
+  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 50)
+endif()
