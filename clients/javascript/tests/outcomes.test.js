@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError, memoryStore } from 'signet-client'
+import { Encryption } from '../src/encryption.js'
 import { rowsOf } from './messengers.js'
+import { start } from './restores.js'
 import { Node, backupOf, peopleAt, until } from './support.js'
 
 const stranger = 'ab'.repeat(32)
@@ -97,4 +99,26 @@ test('outcomes survive a crash', async (t) => {
       assert.match(error.message, /was refused/)
     })
   }
+})
+
+test('the refusal of a post that never reached the outbox is repeated if its listener fails', async (t) => {
+  const { open } = await start(t)
+  const store = memoryStore()
+  const [owner, member] = [await open({ store }), await open()]
+  const { id } = await owner.createGroup('Care', [member.permalink])
+  const { choose } = Encryption.prototype
+  t.mock.method(Encryption.prototype, 'choose', function (draft) {
+    if (draft.tag === 'post') throw new SignetError('not_for_here', 'This test refuses the post')
+    return choose.call(this, draft)
+  })
+  t.mock.method(console, 'error', () => {})
+  owner.on('outcome', ({ tag }) => assert.notEqual(tag, 'post'))
+  await assert.rejects(owner.send(id, 'text', { tag: 'post' }), { code: 'not_for_here' })
+  await owner.close()
+  assert.equal((await rowsOf(store, 'outcome/')).length, 1)
+
+  const outcomes = []
+  const reopened = await open({ store })
+  reopened.on('outcome', ({ tag, status }) => outcomes.push(`${tag} ${status}`))
+  await until(() => outcomes.includes('post refused'))
 })

@@ -60,10 +60,12 @@ class PythonDeployed(Sandboxed):
             failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
             self.assertIn(f"signet bot rollback plain --release {working}\n", failed.stdout)
             self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
-        for _ in "the release before works", "the release before is the same, and fails":
+        self.assertRaises(RuntimeError, self.order, "bot", "deploy", program)
+        for seconds in 0.1, 0.2:  # the release that is already failing, and then a new one
+            program.write_text(ENDS_AT_ITS_START.format(seconds=seconds))
             failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
             self.assertEqual(failed.returncode, 1)
-        self.assertIn("choose a release from signet bot releases plain", failed.stdout)
+            self.assertIn("choose a release from signet bot releases plain", failed.stdout)
         failed = self.signet("bot", "rollback", "plain", "--data", self.node.data, check=False)
         self.assertEqual(failed.returncode, 1)
         self.assertRegex(failed.stdout, "this release is not working: .*exit code 7")

@@ -362,7 +362,7 @@ export class Groups {
     } catch (error) {
       reject(error)
       // The sender emits the outcome of every post that has reached the outbox.
-      if (!isQuiet) this.#device.emit('outcome', { to, tag, status: 'refused', error })
+      if (!isQuiet) this.#device.outcomes.keep({ to, tag, status: 'refused', error }, true)()
       return
     }
     if (!draft.isLast) return

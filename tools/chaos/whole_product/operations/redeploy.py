@@ -13,9 +13,15 @@ EXITS_AT_START = 'import sys\nif "--describe" not in sys.argv:\n    sys.exit(7)\
 
 
 def deploy_failing_release(env: Environment) -> None:
-    done = env.try_command("bot", "deploy", env.write_tally(EXITS_AT_START))
-    if done.returncode == 0 and json.loads(done.stdout)["checked"]:
-        raise Finding("false-success", "a release that exits at its start is reported as working")
+    program = env.write_tally(EXITS_AT_START)
+
+    def reports_failure() -> bool:
+        done = env.try_command("bot", "deploy", program)
+        if done.returncode == 0 and json.loads(done.stdout)["checked"]:
+            raise Finding("false-success", "a release that exits at its start is reported as working")
+        return done.returncode == 1 and "exit code 7" in done.stdout
+
+    env.until("a deploy reports that the release exits at its start", reports_failure)
 
 
 def run(env: Environment, rng: random.Random) -> None:
