@@ -14,6 +14,7 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <sstream>
 
 namespace signet::storage {
 namespace {
@@ -254,8 +255,9 @@ struct copy_of_sample {
     return must(verify(data, options));
   }
   bytes file() const {
-    std::ifstream in{data / "data.mdb", std::ios::binary};
-    return {std::istreambuf_iterator<char>{in}, {}};
+    std::ostringstream content;
+    content << std::ifstream{data / "data.mdb", std::ios::binary}.rdbuf();
+    return to_bytes(as_bytes(content.view()));
   }
   void write_file(const bytes& content) const {
     std::ofstream out{data / "data.mdb", std::ios::binary | std::ios::trunc};
