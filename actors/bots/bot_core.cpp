@@ -102,9 +102,11 @@ void bot_core::claim() {
 
 void bot_core::begin_working() {
   phase_ = phase::working;
-  scene_.standing = scene_.reads.bot();
+  const auto before = std::exchange(scene_.standing, scene_.reads.bot());
   if (scene_.standing.row.epoch == 0)  // it was removed after the claim
     return restart();
+  if (scene_.standing.row.release != before.row.release)
+    hosts_.forgive();
   queue_.begin();
 }
 
@@ -112,7 +114,8 @@ void bot_core::begin_working() {
 /// operator has said meanwhile. A new epoch makes a clean start, after a while.
 void bot_core::displace(const std::string& why) {
   queue_.forget();
-  scene_.counts.last_failure = scene_.counts.last_cause = why;
+  scene_.counts.last_failure = why;
+  scene_.counts.last_cause = "the log refused an entry";
   phase_ = phase::displaced;
   try_at_ = scene_.after(scene_.rules.in_doubt, ++displaced_);
 }

@@ -266,9 +266,11 @@ void bot_hosts::delay_next_host(const host& lost, const std::string& why, fault 
   const bool has_run = !lost.turns.empty() && whose != fault::of_the_program && whose != fault::of_the_node;
   const bool is_passing =
       whose == fault::of_the_node && its_node.failures == 0; // as a follower's lag after a deployment
-  its_node.failure = has_run || is_passing ? "" : why;
   if (!has_run && lost.node.empty())
-    scene_.counts.last_failure = scene_.counts.last_cause = why;
+    scene_.record_failure(lost.release, why);
+  if (!lost.is_pinned && lost.release != scene_.standing.row.release) // it has been replaced already
+    return;
+  its_node.failure = has_run || is_passing ? "" : why;
   if (lost.is_pinned)
     return;
   if (whose == fault::of_the_node) {

@@ -74,6 +74,11 @@ struct bot_scene {
   bots::program_manifest program_of(log_index release) {
     return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);
   }
+  /// `bot deploy` takes equal texts in `last_failure` and `last_cause` for a failure of the current release's process.
+  void record_failure(log_index release, const std::string& why) {
+    counts.last_failure = why;
+    counts.last_cause = release == standing.row.release ? why : "an earlier release failed";
+  }
   /// When to try again what has failed so often.
   steady_ms after(const supervision::backoff_rule& rule, std::uint64_t failures) {
     return now.steady + static_cast<std::uint64_t>(supervision::backoff_delay(rule, failures, random).count());

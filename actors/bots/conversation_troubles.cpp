@@ -49,7 +49,8 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
                    clean(trace, bot_trace_bytes_max), turn.attempt};
   if (!what.is_given_up()) {
     ++scene_.counts.failures;
-    scene_.counts.last_failure = scene_.counts.last_cause = turn.error = news.sentence;
+    turn.error = news.sentence;
+    scene_.record_failure(turn.release, turn.error);
     if (bots::is_last_attempt(rule, program, turn.attempt, where.excused)) {
       news.event = "dead_letter";
       turn.what = bot_turn::outcome::set_aside;

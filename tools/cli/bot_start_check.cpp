@@ -29,7 +29,7 @@ bool is_leader(const bot_flags& flags) {
 } // namespace
 
 bool has_process_failed(const admin::bots::description& bot) {
-  // The two texts differ for a failed handler or request, which can be that of a turn on an earlier release.
+  // The two texts differ for a failed handler or request, a refused entry, and any failure of an earlier release.
   const auto report = find_leader_report(bot);
   return report && !report->details.last_failure.empty() && report->activity.last_cause == report->details.last_failure;
 }
