@@ -120,6 +120,7 @@ void inbox_window::advance() {
     settle(each);
   outstanding_gauge_.set(outstanding_.size());
   unsaved_gauge_.set(to_save_.size() + saving_);
+  track_pause();
   if (is_running_ || is_backing_off_)
     return;
   const bool must_save =
@@ -127,6 +128,24 @@ void inbox_window::advance() {
   const bool may_read = socket_ < 0 || must_rewind_ || seeks_end_ || !sought_.empty();
   if (const bool wants = (must_save || may_read) && wants_messages(); wants || must_save)
     start_step(wants);
+}
+
+void inbox_window::track_pause() {
+  if (!receiver_ || socket_ >= 0) { // nothing waits
+    pause_ = {};
+    return;
+  }
+  const auto now = system_clock().wall();
+  if (const auto since = std::exchange(pause_.since, std::nullopt)) // a clock that has stepped back reaches the limit
+    pause_.total_ms += std::min(value(now) - value(*since), queue_age_ms_max);
+  if (is_backing_off_ || !wants_messages())
+    pause_.since = now;
+  pause_.is_unattended = pause_.is_unattended || is_backing_off_ || members_.empty();
+}
+
+bool inbox_window::has_paused_too_long() const {
+  return pause_.is_unattended ? std::chrono::milliseconds{pause_.total_ms} >= cache_lifetime
+                              : pause_.total_ms >= queue_age_ms_max;
 }
 
 void inbox_window::start_step(bool wants) {
@@ -137,6 +156,9 @@ void inbox_window::start_step(bool wants) {
     (is_ready(each) ? waiters_in_step_ : waiters_).push_back(std::move(each));
   saving_ = to_save_.size();
   read_request request{std::exchange(to_save_, {}), std::exchange(must_rewind_, false), wants};
+  request.discards_waiting = wants && has_paused_too_long();
+  if (request.discards_waiting)
+    pause_ = {};
   request.finds_end = wants && (std::exchange(seeks_end_, false) || !sought_.empty());
   if (request.finds_end) {
     sought_in_step_ = sought_;

@@ -70,6 +70,8 @@ private:
   void drop_cache();
   void read_again();
   void limit_queue_age();
+  void track_pause();
+  bool has_paused_too_long() const;
   bool wants_messages() const;
   void start_step(bool wants);
   void finish_step(read_result done, const std::set<message_id>& acknowledged);
@@ -88,6 +90,12 @@ private:
   deadline cache_expires_{};
   bool is_cache_complete_ = true, must_rewind_ = false;
   std::optional<wall_ms> behind_since_; // no tick since then has found that all consumers have caught up
+  /// The time for which deliveries have waited in the connection without being read, since it was last empty.
+  struct reading_pause {
+    std::uint64_t total_ms = 0;
+    std::optional<wall_ms> since{};
+    bool is_unattended = false; // it had another cause than a full consumer
+  } pause_;
 
   std::vector<message_id> to_settle_;
   std::set<message_id> to_save_, sought_, sought_in_step_;

@@ -33,6 +33,8 @@ read_result message_receiver::run(const account_config& account, const read_requ
   if (!out.read)
     return out;
   if (request.wants_messages) {
+    if (request.discards_waiting && inbox_->needs_receive())
+      connection_->nodes.drop();
     auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
     if (!messages) {
       out.read = tl::make_unexpected(messages.error());

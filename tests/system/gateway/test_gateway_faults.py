@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 from described_http import Client, EventStream, texts
@@ -448,6 +449,35 @@ class Erasure(FaultTest):
         self.assertEqual(self.retained(banned.account), [b"retained contents"])
         self.gateway.command("gateway", "set", erased.account.name, "--at-most-once")  # it can log in again
         self.assertEqual(self.retained(erased.account), [])
+
+    def test_a_reader_that_returns_does_not_get_what_was_unsent_meanwhile(self) -> None:
+        polled, offline, interrupted = (self.client() for _ in range(3))
+
+        def resume(client: Client) -> Device:
+            session = {"client_id": "device", "clean": False, "props": {"session_expiry": 600}}
+            device = Device(self.gateway.ports["mqtt"], client.account, **session)
+            self.addCleanup(device.close)
+            return device
+
+        self.assertEqual(polled.inbox(), [])  # the account stays connected to the node for a minute
+        devices = [resume(offline), resume(interrupted)]
+        for device in devices:
+            device.subscribe("from/#")
+        self.gateway.send(offline.account.name, "first")
+        devices[0].take()
+        devices[0].disconnect()
+        sent = [self.gateway.send(each.account.name, "unsent")[0] for each in (polled, offline, interrupted)]
+        devices[1].take(acknowledge=False)
+        devices[1].disconnect()
+        for each in sent:
+            self.gateway.talk("erase", "--as", "bob", "--index", each["index"])
+        time.sleep(11)  # longer than the gateway may hand out a deleted message
+
+        for each in (polled, offline, interrupted):
+            self.gateway.send(each.account.name, "last")
+        self.assertEqual([each.get("text") or each["unreadable"] for each in polled.drain()], ["gone", "last"])
+        for each in (offline, interrupted):
+            self.assertEqual(resume(each).take()[0]["payload"], b"last")
 
     def test_a_slow_reader_does_not_get_what_was_erased_meanwhile(self) -> None:
         clock = self.node.directory / "clock"
