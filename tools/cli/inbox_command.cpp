@@ -48,8 +48,9 @@ public:
     if (flags_.from == 0)
       delete_old_reading_keys(where_, who_, *connection_.current(), out_.read_up_to());
     if (out_.redelivered() > 0)
-      std::cerr << "signet: " << out_.redelivered() << " redelivered messages were skipped; to print all messages, run: signet inbox --as "
-                << who_.name << " --from 1\n";
+      std::cerr << "signet: " << out_.redelivered()
+                << (out_.redelivered() == 1 ? " redelivered message was" : " redelivered messages were")
+                << " skipped; to print all messages, run: signet inbox --as " << who_.name << " --from 1\n";
     return out_.has_missed_files() ? exit_refused : exit_good;
   }
 

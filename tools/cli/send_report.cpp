@@ -13,8 +13,8 @@ std::string advice(const outcome& said, const std::string& reason) {
   switch (said.code) {
     case outcome_code::rate_limited: return harmless(reason) + kept_for_next;
     case outcome_code::fork:
-      return "another message already has this number, so this home was probably copied or restored from a backup. "
-             "Continue with new keys: signet id rotate";
+      return "another message already has this number, so this home was probably copied or restored from a backup, or "
+             "the cluster was restored twice. Continue with new keys: signet id rotate";
     case outcome_code::gap:
       return "the node expects number " + to_string(said.expected) +
              ", which this home no longer has. If it was accepted once, the node has "
