@@ -74,11 +74,16 @@ void failover_connection::adopt(std::unique_ptr<client> node) {
 }
 
 void failover_connection::drop() {
+  if (node_)
+    preferred_ = (preferred_ + 1) % urls_.size();
+  close();
+}
+
+void failover_connection::close() {
   if (!node_)
     return;
   node_.reset();
   ++generation_;
-  preferred_ = (preferred_ + 1) % urls_.size();
 }
 
 status failover_connection::run(const std::function<status(client&)>& work) {

@@ -22,6 +22,8 @@ public:
   void retry_only_once() { retries_once_ = true; }
   /// Closes the connection. The next one starts with the next node.
   void drop();
+  /// Closes a connection that has not failed. The next one starts with the same node.
+  void close();
   /// A further connection, to the first node that allows it.
   result<std::unique_ptr<client>> connect_any();
 

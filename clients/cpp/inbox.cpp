@@ -55,7 +55,7 @@ void inbox::rewind() {
   for (const auto& [key, expires] : unacknowledged_keys_)
     to_repeat_.insert(key);
   if (!to_repeat_.empty())
-    connection_.drop();
+    connection_.close();
 }
 
 status inbox::subscribe(client& node) {

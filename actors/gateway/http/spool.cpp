@@ -41,7 +41,7 @@ result<bool> spooled_transfer::is_private_to(const permalink& recipient, const s
     return choose_readers(connection_->where, node, connection_->who.who(), recipient, privacy, connection_->warn)
         .map([&](const std::vector<reading_key>& readers) { is_private = !readers.empty(); });
   });
-  connection_->nodes.drop();
+  connection_->nodes.close();
   return asked.map([&] { return is_private; });
 }
 

@@ -34,7 +34,7 @@ read_result message_receiver::run(const account_config& account, const read_requ
     return out;
   if (request.wants_messages) {
     if (request.discards_waiting && inbox_->needs_receive())
-      connection_->nodes.drop();
+      connection_->nodes.close();
     auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
     if (!messages) {
       out.read = tl::make_unexpected(messages.error());
@@ -79,19 +79,20 @@ status message_receiver::skip_read_under_earlier_keys(std::vector<clients::messa
 
 result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
   using namespace std::chrono_literals;
-  const auto started = client_core::in({});
+  std::optional<deadline> started; // after the first receive(), which may include a failover
   for (auto pause = 0ms;; pause = 50ms) {
     auto messages = inbox_->receive(client_core::in(pause));
     auto* node = connection_->nodes.current();
     if (!messages || !messages->empty())
       return messages;
+    started = started.value_or(client_core::in({}));
     const auto answer = node->ask_json("readers", nlohmann::json::object());
     if (!answer && answer.error().code != ec::wrong_format) {
       connection_->nodes.drop();
       return tl::make_unexpected(answer.error());
     }
     const auto extent = answer ? read_json<inbox_extent>(answer->fields) : inbox_extent{UINT64_MAX};
-    const auto waited = client_core::in({}) - started;
+    const auto waited = client_core::in({}) - *started;
     if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged.value_or(0)}) ||
         (!extent.acknowledged && waited > 1s))
       return messages;
