@@ -79,7 +79,7 @@ status message_receiver::skip_read_under_earlier_keys(std::vector<clients::messa
 
 result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
   using namespace std::chrono_literals;
-  std::optional<deadline> started; // after the first receive(), which may include a failover
+  std::optional<client_core::deadline> started; // after the first receive(), which may include a failover
   for (auto pause = 0ms;; pause = 50ms) {
     auto messages = inbox_->receive(client_core::in(pause));
     auto* node = connection_->nodes.current();
