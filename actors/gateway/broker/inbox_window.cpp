@@ -155,8 +155,9 @@ void inbox_window::start_step(bool wants) {
   for (auto& each : std::exchange(waiters_, {}))
     (is_ready(each) ? waiters_in_step_ : waiters_).push_back(std::move(each));
   saving_ = to_save_.size();
-  read_request request{std::exchange(to_save_, {}), std::exchange(must_rewind_, false), wants};
+  read_request request{std::exchange(to_save_, {}), std::exchange(must_rewind_, false)};
   request.discards_waiting = wants && has_paused_too_long();
+  request.wants_messages = wants;
   if (request.discards_waiting)
     pause_ = {};
   request.finds_end = wants && (std::exchange(seeks_end_, false) || !sought_.empty());

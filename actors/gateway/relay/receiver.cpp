@@ -30,11 +30,11 @@ read_result message_receiver::run(const account_config& account, const read_requ
   out.read = out.acknowledged = open(account).and_then([&] { return inbox_->acknowledge_only(request.acknowledged); });
   if (inbox_ && request.rewinds)
     inbox_->rewind();
+  if (inbox_ && request.discards_waiting && inbox_->needs_receive()) // also after a failure, as it is asked only once
+    connection_->nodes.close();
   if (!out.read)
     return out;
   if (request.wants_messages) {
-    if (request.discards_waiting && inbox_->needs_receive())
-      connection_->nodes.close();
     auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
     if (!messages) {
       out.read = tl::make_unexpected(messages.error());

@@ -10,10 +10,10 @@ namespace signet::gateway {
 /// The parts are carried out in this order.
 struct read_request {
   std::set<message_id> acknowledged;
-  bool rewinds = false; ///< the unacknowledged messages come again
-  bool wants_messages = false;
+  bool rewinds = false;          ///< the unacknowledged messages come again
   bool discards_waiting = false; ///< deliveries that wait in the connection are read from the cluster again
-  bool finds_end = false;        ///< waits until a message has come, or the node has shown that there is none
+  bool wants_messages = false;
+  bool finds_end = false; ///< waits until a message has come, or the node has shown that there is none
 };
 
 struct read_result {
