@@ -75,8 +75,10 @@ test('the example page talks with a program, is the same person after a reload, 
   const chromium = spawn(process.env.CHROMIUM ?? 'chromium', ['--headless', '--disable-gpu', '--disable-quic', '--no-first-run',
     '--disable-background-networking', '--disable-component-update', '--disable-sync', `--user-data-dir=${node.path('chromium')}`,
     // Chromium does not start as root with its sandbox.
-    ...process.getuid?.() === 0 ? ['--no-sandbox'] : [], page], { stdio: 'ignore' })
-  const ended = once(chromium, 'exit')  // rejects if there is none
+    ...process.getuid?.() === 0 ? ['--no-sandbox'] : [], page], { stdio: ['ignore', 'pipe', 'ignore'] })
+  // Its child processes outlive it, and write to the profile. They share its output, which closes when the last has ended.
+  chromium.stdout.resume()
+  const ended = once(chromium, 'close')  // rejects if there is none
   t.after(async () => {
     chromium.kill()
     await ended

@@ -54,7 +54,7 @@ class Page:
                    "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"]
         if os.geteuid() == 0:
             command.append("--no-sandbox")  # it does not start otherwise
-        self.process = subprocess.Popen(command + ["about:blank"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+        self.process = subprocess.Popen(command + ["about:blank"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                         stderr=subprocess.DEVNULL, preexec_fn=pipes, close_fds=False, start_new_session=True)
         os.close(in_read)
         os.close(out_write)
@@ -76,7 +76,7 @@ class Page:
 
     def __exit__(self, *_):
         os.killpg(self.process.pid, signal.SIGKILL)
-        self.process.wait()
+        self.process.communicate()  # The output closes when the last process that can write to the profile has ended.
         os.close(self.orders)
         os.close(self.answers)
         self.directory.cleanup()
