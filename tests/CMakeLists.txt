@@ -97,6 +97,11 @@ if(SIGNET_SANITIZE)
   set(timeout_factor 3)
 endif()
 
+# signet_only_in_full_run(TEST...): `tools/test full` runs these long tests, and the default run leaves them out.
+function(signet_only_in_full_run)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS full)
+endfunction()
+
 add_subdirectory(fuzz)
 add_subdirectory(vectors)
 add_subdirectory(simulation)

@@ -33,4 +33,5 @@ set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_
 if(NOT SIGNET_SANITIZE)
   add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
   set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 50)
+  signet_only_in_full_run(simulation_catches_known_bugs)
 endif()

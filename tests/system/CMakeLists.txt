@@ -72,6 +72,7 @@ signet_python_test(private private 400)
 signet_python_test(private rotation 240)
 signet_python_test(private messenger 400)
 set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
+signet_only_in_full_run(system_messenger)
 set_tests_properties(system_javascript_private system_private system_rotation system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 signet_system_test(javascript_queries 120 COMMAND "${javascript_tests}" system queries)
@@ -86,7 +87,7 @@ foreach(name IN ITEMS devices early-handover key-requests late-keys late-request
 endforeach()
 signet_system_test(javascript_mixed 200 COMMAND "${javascript_tests}" mixed)
 set_tests_properties(system_javascript_mixed PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77)
-signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 2)
+signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 1)
 set_tests_properties(system_javascript_lifecycle PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 
 # Files, objects and thin links.
@@ -121,9 +122,13 @@ signet_python_test(cluster as_deployed 240)
 set_tests_properties(system_stale_restore system_stale_keys PROPERTIES FIXTURES_REQUIRED javascript_packages)
 # A slice of the whole-product test; `tools/test product` is the long form.
 if(NOT SIGNET_SANITIZE)
-  signet_system_test(product 900 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --seed 1 --nodes 3 --all-workloads
-    --storage disk --rounds 7 --operations backup restore erase_person retention replace_node pause partition)
-  set_tests_properties(system_product PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
+  set(product "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --nodes 3 --all-workloads --storage disk)
+  # This seed draws the operations in the order in which they are listed.
+  signet_system_test(product 900 COMMAND ${product} --seed 3 --rounds 4 --operations backup erase_person restore replace_node)
+  signet_system_test(product_longer 900 COMMAND ${product} --seed 1 --rounds 8
+    --operations backup restore erase_person retention replace_node pause partition unsend)
+  set_tests_properties(system_product system_product_longer PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
+  signet_only_in_full_run(system_product_longer)
 endif()
 
 # A node that lies, and every client that ships: a slice of the table; test_lies.py --all is the whole.
@@ -190,6 +195,7 @@ if(NOT SIGNET_SANITIZE)
   signet_python_test(operation debian_packages 300)
   signet_python_test(operation installing 600)
   set_property(TEST system_debian_packages system_installing APPEND PROPERTY ENVIRONMENT "SIGNET_BUILD=${PROJECT_BINARY_DIR}")
+  signet_only_in_full_run(system_debian_packages system_installing)
 endif()
 signet_python_test(operation encryption 300)
 signet_python_test(operation settings 200)

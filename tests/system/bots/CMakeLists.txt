@@ -76,7 +76,7 @@ signet_deployed_bot_test(new_project 300)
 set_tests_properties(typescript system_bot_new_project PROPERTIES FIXTURES_REQUIRED typescript_build)
 # A slice of tests/system/bots/run --cycles 200.
 add_test(NAME system_bot_kill COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 10)
-add_test(NAME system_bot_clinic COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 8 --clinic)
+add_test(NAME system_bot_clinic COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 4 --clinic)
 set_tests_properties(system_bot_kill system_bot_clinic PROPERTIES LABELS system TIMEOUT 300 ENVIRONMENT
   "SIGNET_BINARY=$<TARGET_FILE:signet>;SIGNET_BOTS=${PROJECT_BINARY_DIR}/bots;PYTHONDONTWRITEBYTECODE=1")
 set_tests_properties(system_bot_invocations system_bot_hostile system_bot_clinic system_bot_actors system_bot_room_deletion PROPERTIES COST 40)

@@ -7,6 +7,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import wait_for  # noqa: E402
 from operating import Operating  # noqa: E402
+from scale import scaled  # noqa: E402
 
 LOOP = """
 @bot.on("text")
@@ -84,14 +85,15 @@ class Invocations(Operating):
     def test_the_log_grows_linearly_with_the_calls_of_one_handler(self):
         self.deploy(LOOP)
         sizes = [self.node.status()["store"]["live_bytes"]]
-        for number, calls in enumerate((100, 1000), 1):
+        many = scaled(small=300, full=1000)
+        for number, calls in enumerate((many // 10, many), 1):
             self.send("alice", "shop", calls)
             self.assertEqual(self.replies(number)[-1], f"done {calls}")
             sizes.append(self.node.status()["store"]["live_bytes"])
         small, large = sizes[1] - sizes[0], sizes[2] - sizes[1]
-        print(f"100 calls add {small} bytes, and 1000 calls add {large}", file=sys.stderr)
+        print(f"{many // 10} calls add {small} bytes, and {many} calls add {large}", file=sys.stderr)
         self.assertLess(large, 13 * small)
-        self.assertLess(large, 1000 * 4000)  # so the state is not recorded again
+        self.assertLess(large, many * 4000)  # so the state is not recorded again
 
     def test_idempotency_keys_survive_a_restore(self):
         self.deploy(KEYS)

@@ -15,6 +15,7 @@ from cluster import Cluster, wait_for
 from cpp_driver import Driver
 from node import SOURCE, Node, make_certificate
 from processes import suspend
+from scale import scaled
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
 PREFIX, PROJECT, BUILD = (pathlib.Path(WORK.name, name) for name in ("prefix", "project", "build"))
@@ -230,12 +231,13 @@ class OneNode(ClientTest):
         self.assertEqual(bob.ask("receive", 1)[0][:2], ["error", "bad_delivery"])
         self.assertEqual(first_words(bob.ask("receive", 1)), ["pay-100"])
 
-    def test_a_thousand_identities_share_one_thread(self) -> None:
+    def test_many_identities_share_one_thread(self) -> None:
         # On a disk, most of the time would be spent syncing the files of new identities.
         memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
         self.node.home.symlink_to(self.enterContext(tempfile.TemporaryDirectory(dir=memory)))
-        printed = run(BUILD / "many_identities", self.node.url, 1000, env=self.node.environment())
-        self.assertEqual(printed, "1000 identities, 5000 messages acknowledged, 1 thread\n")
+        count = scaled(small=200, full=1000)
+        printed = run(BUILD / "many_identities", self.node.url, count, env=self.node.environment())
+        self.assertEqual(printed, f"{count} identities, {5 * count} messages acknowledged, 1 thread\n")
         device = self.start(self.node, "device7")
         self.send(device, device, "next")
         self.assertEqual(first_words(device.ask("receive", 1)), ["next"])

@@ -13,6 +13,7 @@ from altering_relay import AlteringRelay  # noqa: E402
 from cluster import Cluster, wait_for  # noqa: E402
 from forensics import count_marks  # noqa: E402
 from node import SOURCE, Node, binary, javascript  # noqa: E402
+from scale import scaled  # noqa: E402
 from talking import Talking  # noqa: E402
 from visitors import ROLES, envelope  # noqa: E402
 from signet_client.client import READERS, SIGNAL  # noqa: E402
@@ -61,7 +62,7 @@ class Private(Talking):
                 "script",
                 "school",
                 mark,
-                "1000",
+                str(scaled(small=200, full=1000)),
                 *(each.url for each in cluster.members),
             ],
             check=True,

@@ -1,0 +1,6 @@
+"""The size of a scale test. The default `tools/test` sets SIGNET_SMALL_SCALE, and every other run uses the full size."""
+import os
+
+
+def scaled(*, small: int, full: int) -> int:
+    return small if os.environ.get("SIGNET_SMALL_SCALE") else full
