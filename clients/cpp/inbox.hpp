@@ -34,6 +34,10 @@ public:
   bool has_reached(inbox_position end, inbox_position cursor) const {
     return std::max(delivered_up_to_, cursor) >= end;
   }
+  /// Whether the node has confirmed the cursor for what this connection has delivered.
+  bool is_cursor_confirmed() const { return is_subscribed() && health_; }
+  /// Whether this connection has delivered an unacknowledged message, which the cursor cannot pass.
+  bool is_cursor_held() const { return !holding_cursor_.empty(); }
   /// Of an unacknowledged message. 0: it does not expire.
   wall_ms expiry_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
   /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.

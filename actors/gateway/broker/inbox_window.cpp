@@ -6,8 +6,9 @@ namespace signet::gateway {
 namespace {
 
 constexpr std::size_t cache_bytes_max = 4 << 20;
-/// A message may be erased or expire at the node, so a copy must not be handed out much later.
-constexpr std::chrono::seconds cache_lifetime{5};
+/// A message may be erased or expire at the node, so a copy must not be handed out much later. The documented
+/// 10 s are this time in the connection, this time in the cache, and 2 s in an HTTP request.
+constexpr std::chrono::seconds cache_lifetime{4};
 constexpr std::uint64_t queue_age_ms_max = 30'000;
 constexpr std::chrono::seconds receiver_keep_alive_period{10}, receiver_idle_max{60};
 
@@ -87,6 +88,8 @@ void inbox_window::acknowledge_durably(const std::vector<message_id>& ids, std::
 }
 
 bool inbox_window::is_ready(const waiter& which) const {
+  if (is_cursor_behind_ && wants_messages())
+    return false;
   return std::ranges::none_of(which.sought, [&](const message_id& each) { return sought_.contains(each); });
 }
 
@@ -111,7 +114,7 @@ void inbox_window::drop_cache() {
 }
 
 bool inbox_window::wants_messages() const {
-  return (!members_.empty() || !sought_.empty()) && !context_.shared.is_stopping &&
+  return (!members_.empty() || !sought_.empty() || is_cursor_behind_) && !context_.shared.is_stopping &&
          std::ranges::none_of(members_, [](const auto& each) { return each.first->is_full(); });
 }
 
@@ -125,7 +128,7 @@ void inbox_window::advance() {
     return;
   const bool must_save =
       !to_save_.empty() || std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
-  const bool may_read = socket_ < 0 || must_rewind_ || seeks_end_ || !sought_.empty();
+  const bool may_read = socket_ < 0 || must_rewind_ || seeks_end_ || !sought_.empty() || is_cursor_behind_;
   if (const bool wants = (must_save || may_read) && wants_messages(); wants || must_save)
     start_step(wants);
 }
@@ -160,7 +163,7 @@ void inbox_window::start_step(bool wants) {
   request.wants_messages = wants;
   if (request.discards_waiting)
     pause_ = {};
-  request.finds_end = wants && (std::exchange(seeks_end_, false) || !sought_.empty());
+  request.finds_end = wants && (std::exchange(seeks_end_, false) || !sought_.empty() || is_cursor_behind_);
   if (request.finds_end) {
     sought_in_step_ = sought_;
     for (auto& [consumer, state] : members_)
@@ -179,8 +182,13 @@ void inbox_window::finish_step(read_result done, const std::set<message_id>& ack
   next_keep_alive_ = in(receiver_keep_alive_period);
   if (!done.acknowledged)
     to_save_.insert(acknowledged.begin(), acknowledged.end());
-  for (const auto& each : std::exchange(waiters_in_step_, {}))
-    each.then(done.acknowledged);
+  is_cursor_behind_ = done.is_cursor_behind;
+  for (auto& each : std::exchange(waiters_in_step_, {})) {
+    if (done.acknowledged && is_cursor_behind_ && wants_messages())
+      waiters_.push_back(std::move(each));
+    else
+      each.then(done.acknowledged);
+  }
   const bool was_seeking =
       !sought_in_step_.empty() || std::ranges::any_of(members_, [](const auto& each) { return each.second.seeks_end; });
   take_messages(std::move(done.messages));
@@ -204,6 +212,7 @@ void inbox_window::finish_step(read_result done, const std::set<message_id>& ack
     receiver_.reset();
     outstanding_.clear();
     to_save_.clear();
+    is_cursor_behind_ = false;
     drop_cache();
     for (auto& [consumer, state] : members_)
       state.given.clear();
@@ -283,7 +292,7 @@ void inbox_window::tick() {
     drop_cache();
   if (!receiver_ || is_running_ || is_backing_off_)
     return;
-  if (members_.empty() && waiters_.empty() && in({}) > last_used_ + receiver_idle_max) {
+  if (members_.empty() && waiters_.empty() && !is_cursor_behind_ && in({}) > last_used_ + receiver_idle_max) {
     forget_socket();
     // Closing the connection may block.
     context_.shared.node_threads.run([closed = std::exchange(receiver_, nullptr)] {});

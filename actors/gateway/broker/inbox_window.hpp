@@ -46,6 +46,7 @@ public:
   /// For a message that a consumer was given.
   void acknowledge(const message_id& id) { to_settle_.push_back(id); }
   /// Also for messages that this process has not read yet. An id that is not in the inbox counts as acknowledged.
+  /// `then` also waits until the cluster has the cursor, unless a full consumer prevents reading.
   void acknowledge_durably(const std::vector<message_id>& ids, std::function<void(const status&)> then);
 
   /// Starts a step of the receiver if one is due.
@@ -99,7 +100,8 @@ private:
 
   std::vector<message_id> to_settle_;
   std::set<message_id> to_save_, sought_, sought_in_step_;
-  std::size_t saving_ = 0; // acknowledgements in the running step
+  std::size_t saving_ = 0;        // acknowledgements in the running step
+  bool is_cursor_behind_ = false; // the inbox is then read even without consumers
   std::vector<waiter> waiters_, waiters_in_step_;
 
   bool is_running_ = false, is_backing_off_ = false, seeks_end_ = false;

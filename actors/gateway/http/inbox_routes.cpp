@@ -53,8 +53,10 @@ using feed_ptr = std::shared_ptr<inbox_feed>;
 
 /// What the inbox holds now, as far as the feed has capacity.
 result<std::vector<received_ptr>> collect(const exchange& at, inbox_feed& feed) {
+  // Messages may be deleted while the request holds them, so it does not wait long for more.
+  constexpr std::chrono::seconds holding_max{2};
   std::vector<received_ptr> out;
-  for (const auto until = in(cluster_timeout);;) {
+  for (auto until = in(cluster_timeout);; until = std::min(until, in(holding_max))) {
     const auto list =
         feed.lists.take(until, [&] { return at.is_wanted(); }).value_or(fail(ec::io, "the inbox was not read in time"));
     if (!list && out.empty())

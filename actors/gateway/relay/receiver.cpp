@@ -26,8 +26,18 @@ status message_receiver::open(const account_config& account) {
 }
 
 read_result message_receiver::run(const account_config& account, const read_request& request) {
+  auto out = acknowledge_and_read(account, request);
+  if (out.read && inbox_->is_cursor_confirmed() && (out.is_at_end || inbox_->is_cursor_held()))
+    is_cursor_behind_ = false;
+  out.is_cursor_behind = is_cursor_behind_;
+  return out;
+}
+
+read_result message_receiver::acknowledge_and_read(const account_config& account, const read_request& request) {
   read_result out;
   out.read = out.acknowledged = open(account).and_then([&] { return inbox_->acknowledge_only(request.acknowledged); });
+  if (out.acknowledged && !request.acknowledged.empty() && !inbox_->is_cursor_confirmed())
+    is_cursor_behind_ = true;
   if (inbox_ && request.rewinds)
     inbox_->rewind();
   if (inbox_ && request.discards_waiting && inbox_->needs_receive()) // also after a failure, as it is asked only once

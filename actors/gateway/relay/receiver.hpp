@@ -21,7 +21,8 @@ struct read_result {
   status read;
   std::vector<received_ptr> messages;
   bool is_at_end = false;
-  int socket = -1; ///< becomes readable when there is more to read; -1: there may be more already
+  bool is_cursor_behind = false; ///< the cluster lacks saved acknowledgements, and gets them only by reading
+  int socket = -1;               ///< becomes readable when there is more to read; -1: there may be more already
 };
 
 /// Its functions block. One thread at a time.
@@ -31,6 +32,7 @@ public:
   read_result run(const account_config& account, const read_request& request);
 
 private:
+  read_result acknowledge_and_read(const account_config& account, const read_request& request);
   status open(const account_config& account);
   result<std::vector<clients::message>> receive_or_find_end();
   status skip_read_under_earlier_keys(std::vector<clients::message>& messages);
@@ -39,7 +41,7 @@ private:
   peer_names& names_;
   std::unique_ptr<account_connection> connection_;
   std::optional<client_core::inbox> inbox_;
-  bool may_repeat_ = false;
+  bool may_repeat_ = false, is_cursor_behind_ = false;
 };
 
 } // namespace signet::gateway

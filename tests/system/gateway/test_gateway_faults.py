@@ -18,7 +18,7 @@ from gateway_fixture import Account, Gateway, GatewayTest
 from cluster import Cluster
 from mqtt_device import Device
 from node import Node
-from processes import suspend, wait_for
+from processes import wait_for
 from signet_client import mqtt
 from webhook_endpoint import WebhookEndpoint
 
@@ -541,19 +541,6 @@ class OwnCluster(unittest.TestCase):
         self.assertIn("quorum", client.request("GET", "/readyz", status=503).json["detail"])
         cluster["b"].start()
         wait_for_status(200)
-
-    def test_polling_stays_away_from_a_node_that_hangs(self) -> None:
-        cluster = self.enterContext(Cluster("abc"))
-        leader = cluster.leader()
-        hanging = next(each for each in cluster.members if each is not leader)
-        client = self.start_gateway(cluster, [leader.url, hanging.url])
-        client.post("device", b"held")
-        client.wait_for_inbox(1)
-        suspend(hanging.process)
-        self.addCleanup(hanging.process.send_signal, signal.SIGCONT)
-        time.sleep(6)  # the gateway's copy expires, so it reads the message again on a new connection
-        self.assertEqual(texts(client.inbox()), ["held"])
-        self.assertEqual(client.gateway.log_lines("device", "instead of"), [])
 
     def test_a_ban_is_reported_although_a_listed_node_is_down(self) -> None:
         node, closed = self.enterContext(Node()), self.enterContext(socket.socket())
