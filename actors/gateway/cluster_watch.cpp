@@ -7,7 +7,9 @@
 namespace signet::gateway {
 namespace {
 
-constexpr std::chrono::seconds poll_period{1}, cleanup_period{60}, watch_timeout{5};
+constexpr std::chrono::seconds poll_period{1}, cleanup_period{60}, watch_timeout{5}, probe_period{5};
+/// Long enough for a failover from one node that hangs.
+constexpr std::chrono::seconds silence_max{12};
 
 } // namespace
 
@@ -25,11 +27,19 @@ void cluster_watch::stop() { thread_ = {}; }
 status cluster_watch::check_quorum() {
   std::unique_lock lock{mutex_};
   changed_.wait_for(lock, watch_timeout, [&] { return quorum_.has_value(); });
+  if (quorum_ && *quorum_ && polling_since_ && in({}) > *polling_since_ + silence_max)
+    return fail(ec::unavailable, "no node has answered for more than 12 s; check the nodes and the network");
   return quorum_.value_or(fail(ec::unavailable, "no node has answered a login yet"));
+}
+
+void cluster_watch::begin_poll() {
+  const std::lock_guard lock{mutex_};
+  polling_since_ = in({});
 }
 
 void cluster_watch::publish(status result) {
   const std::lock_guard lock{mutex_};
+  polling_since_.reset();
   quorum_ = std::move(result);
   changed_.notify_all();
 }
@@ -54,6 +64,7 @@ std::chrono::milliseconds cluster_watch::step() {
     next_sweep_ = in(cleanup_period);
     erase_old_copies(*shared_.disk, system_clock().wall());
   }
+  begin_poll();
   const auto polled = log_in_and_poll();
   if (!polled && (!connection_ || is_account_refused(polled.error()))) {
     publish({});
@@ -101,8 +112,18 @@ status cluster_watch::poll(client_core::client& node) {
     return node.next(in(is_new ? notice_delay : std::chrono::milliseconds{}), client_core::session_topic);
   });
   if (!notice || !*notice)
-    return notice.map([](const auto&) {});
+    return notice.and_then([&](const auto&) { return probe(node); });
   return node.ack(**notice).and_then([&] { return client_core::check_notice((*notice)->payload); });
+}
+
+/// A node that hangs keeps its connection open and sends no notice. Any answer, even a refusal, shows that it runs.
+status cluster_watch::probe(client_core::client& node) {
+  if (in({}) < next_probe_)
+    return {};
+  next_probe_ = in(probe_period);
+  const auto answer = node.ask_json("readers", nlohmann::json::object());
+  const bool is_silent = !answer && (answer.error().code == ec::unknown_outcome || answer.error().code == ec::io);
+  return is_silent ? tl::make_unexpected(answer.error()) : status{};
 }
 
 void cluster_watch::check_accounts() {

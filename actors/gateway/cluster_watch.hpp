@@ -25,8 +25,10 @@ private:
   std::chrono::milliseconds step();
   status log_in_and_poll();
   status poll(client_core::client& node);
+  status probe(client_core::client& node);
   void check_accounts();
   void note_refusal(const error& why);
+  void begin_poll();
   void publish(status result);
 
   services& shared_;
@@ -39,11 +41,12 @@ private:
   std::uint64_t subscribed_generation_ = 0;
   std::size_t account_number_ = 0;
   std::size_t refusals_ = 0; // of logins in a row
-  deadline next_erasure_check_{}, next_sweep_{};
+  deadline next_erasure_check_{}, next_sweep_{}, next_probe_{};
 
   std::mutex mutex_;
   std::condition_variable_any changed_;
   std::optional<status> quorum_;
+  std::optional<deadline> polling_since_;
   std::jthread thread_;
 };
 

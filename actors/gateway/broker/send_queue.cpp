@@ -95,8 +95,18 @@ void send_queue::refuse_queued(const std::function<bool(std::uint64_t)>& selects
 
 void send_queue::advance() {
   queued_gauge_.set(pending_.size());
+  track_waiting();
   if (!is_running_ && !is_backing_off_ && (has_unfinished_ || !queued_.empty()))
     start_round();
+}
+
+/// A round that has not failed yet counts too, because it waits long for nodes that hang.
+void send_queue::track_waiting() {
+  if (exclusion_ || (pending_.empty() && !is_stalled()))
+    waiting_since_.reset();
+  else if (!waiting_since_)
+    waiting_since_ = in({});
+  stalled_gauge_.set(waiting_since_ && in({}) > *waiting_since_ + stall_tolerance ? 1 : 0);
 }
 
 void send_queue::start_round() {
@@ -133,12 +143,11 @@ void send_queue::finish_round(send_round round) {
     return;
   if (std::exchange(failures_, 0) > 0)
     spdlog::info("sending_resumed{}", context_.subject());
-  stalled_gauge_.set(0);
+  waiting_since_.reset();
 }
 
 void send_queue::note_stall(const error& why) {
-  if (failures_++ == 0)
-    stalled_since_ = in({});
+  ++failures_;
   log_warning("sending_stalled", context_.subject(), log_field("reason", render(why)));
   stall_reason_ = render(why);
   exclusion_.reset();
@@ -148,7 +157,6 @@ void send_queue::note_stall(const error& why) {
   } else if (why.code == ec::disk_full) {
     refuse_queued([](std::uint64_t) { return true; }, cluster_disk_full());
   }
-  stalled_gauge_.set(!exclusion_ && in({}) > stalled_since_ + stall_tolerance ? 1 : 0);
   is_backing_off_ = true;
   context_.post([this] { is_backing_off_ = false; }, retry_delay(why, failures_));
 }

@@ -43,6 +43,7 @@ private:
   void start_round();
   void finish_round(send_round round);
   void note_stall(const error& why);
+  void track_waiting();
   void refuse_queued(const std::function<bool(std::uint64_t)>& selects, const error& why);
   void settle(send_outcome outcome);
 
@@ -57,7 +58,8 @@ private:
   std::uint64_t failures_ = 0;
   std::string stall_reason_;
   std::optional<error> exclusion_; // the cluster does not admit the account
-  deadline last_round_{}, next_keep_alive_{}, stalled_since_{};
+  deadline last_round_{}, next_keep_alive_{};
+  std::optional<deadline> waiting_since_; // no round has succeeded since then
   gauge_share queued_gauge_, stalled_gauge_;
 };
 

@@ -1,4 +1,4 @@
-"""Readers of an inbox while the node that serves it to the gateway is dead or hangs."""
+"""Readers of an inbox, and health checks, while the nodes that the gateway uses are dead or hang."""
 
 import signal
 import time
@@ -6,7 +6,7 @@ import unittest
 
 from described_http import Client, texts
 from gateway_fixture import Gateway
-from cluster import Cluster
+from cluster import Cluster, Member
 from mqtt_device import Device
 from processes import suspend, wait_for
 from talking import lines
@@ -27,9 +27,9 @@ class Failover(unittest.TestCase):
         self.gateway.start()
         (self.sent,) = self.gateway.send(self.client.account.permalink, "command")
 
-    def suspend_follower(self) -> None:
-        suspend(self.follower.process)
-        self.addCleanup(self.follower.process.send_signal, signal.SIGCONT)
+    def hang(self, node: Member) -> None:
+        suspend(node.process)
+        self.addCleanup(node.process.send_signal, signal.SIGCONT)
 
     def unsend(self) -> str:
         words = ("erase", "--as", "bob", "--index", self.sent["index"], "--node", self.leader.url)
@@ -46,7 +46,7 @@ class Failover(unittest.TestCase):
     def test_polling_stays_away_from_a_node_that_hangs(self) -> None:
         self.start_gateway(self.leader.url, self.follower.url)
         self.client.wait_for_inbox(1)
-        self.suspend_follower()
+        self.hang(self.follower)
         time.sleep(5)  # the gateway's copy expires, so it reads the message again on a new connection
         self.assertEqual(texts(self.client.inbox()), ["command"])
         self.assertFalse(self.has_given_up_on_a_node())
@@ -54,7 +54,7 @@ class Failover(unittest.TestCase):
     def test_a_request_does_not_hold_a_deleted_message_until_the_failover(self) -> None:
         self.start_gateway(self.follower.url, self.leader.url)
         self.client.wait_for_inbox(1)
-        self.suspend_follower()
+        self.hang(self.follower)
         self.assertEqual(self.unsend(), "erased\n")
         (message,) = self.client.inbox()
         self.assertFalse("text" in message and self.has_given_up_on_a_node())
@@ -90,6 +90,27 @@ class Failover(unittest.TestCase):
         self.follower.start()
         wait_for("the cursor", lambda: self.unread_bytes() == 0, 60)
         self.assertIn("already acknowledged", self.unsend())
+
+    def test_health_shows_nodes_that_hang_before_the_gateway_has_tried_them_all(self) -> None:
+        self.start_gateway(*(each.url for each in self.cluster.members))
+
+        def wait_for_status(status: int) -> None:
+            wait_for(f"{status}", lambda: self.client.request("GET", "/readyz", status=None).status == status, 90)
+
+        wait_for_status(200)
+        device = Device(self.gateway.ports["mqtt"], self.client.account)
+        self.addCleanup(device.close)
+        for each in self.cluster.members:
+            self.hang(each)
+        wait_for_status(503)
+        self.assertIn("no node has answered", self.client.request("GET", "/readyz", status=503).json["detail"])
+        device.start_publish("to/bob", b"waits")
+        wait_for("a stalled account", lambda: self.gateway.metrics()["accounts_stalled"] == 1, 90)
+        self.assertEqual(self.gateway.log_lines("sending_stalled"), [])
+        for each in self.cluster.members:
+            each.process.send_signal(signal.SIGCONT)
+        wait_for_status(200)
+        self.assertEqual(self.gateway.bodies(count=1), [b"waits"])
 
 
 if __name__ == "__main__":
