@@ -58,6 +58,7 @@ export class Connection {
   #unanswered = new Set()
   #questions = new Map()  // id → who takes the answer
   #lastQuestion = 0
+  #pubacks = new Map()  // packet id → PUBACK, until the callback of its PUBLISH runs
   ended = new Promise((resolve) => { this.#end = resolve })
 
   /**
@@ -111,6 +112,7 @@ export class Connection {
       }
     }
     client.on('packetreceive', (packet) => {
+      if (packet.cmd === 'puback' && packet.messageId in client.outgoing) this.#pubacks.set(packet.messageId, packet)
       if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster refused to admit this identity'))
     })
     client.on('error', (/** @type {any} */ problem) => this.#over(this.#explain(problem.code, problem.message || problem.code, problem)))
@@ -242,7 +244,12 @@ export class Connection {
 
   /** Publishes at QoS 1. Resolves with {code, reason} of the PUBACK. */
   publish (name, payload) {
-    return this.#answered((done) => this.#client.publish(topic(name), payload, { qos: 1 }, done))
+    return this.#answered((done) => this.#client.publish(topic(name), payload, { qos: 1 }, (problem, packet) => {
+      // After a success, MQTT.js passes the PUBLISH, which lacks the reason string of the PUBACK.
+      const puback = this.#pubacks.get(packet?.messageId)
+      this.#pubacks.delete(packet?.messageId)
+      done(problem, puback ?? packet)
+    }))
   }
 
   /**

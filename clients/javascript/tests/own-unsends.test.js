@@ -189,12 +189,12 @@ test('takeBack() asks the recipient to erase a message that the nodes have prune
   const types = []
   reader.on('message', ({ type }) => types.push(type))
   const sent = await author.send(reader.permalink, 'read')
-  const operate = (...words) => node.run([...words, '--json', '--data', node.path('data')])
-  await operate('retention', 'set', '--read', '1s', '--records', '1s', '--yes')
+  await node.run(['retention', 'set', '--read', '1s', '--records', '1s', '--yes', '--data', node.path('data')])
   await until(async () => {
     await author.send(author.permalink, 'later')
     await sleep(200)
-    return JSON.parse(await operate('status')).replica.beginning_index > sent.index
+    const log = await node.run(['log', node.path('data'), '--json', '--from', String(sent.index), '--limit', '1'])
+    return JSON.parse(log).index > sent.index
   })
   assert.equal(await sent.takeBack(), 'asked')
   await until(() => types.includes('signet.erase'))
