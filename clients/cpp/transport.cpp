@@ -56,9 +56,9 @@ public:
       return fail(ec::io, "cannot find host " + url.host + ": " + problem.message());
     bool done = false;
     asio::async_connect(socket(), found, [&](problem_code what, const tcp::endpoint&) { problem = what; done = true; });
-    run_until(*io_, until, done);
-    if (!done || problem)
-      return fail(ec::io, "cannot reach " + url_text(url) + ": " + (done ? problem.message() : "timed out") + "; " + advice.unreachable);
+    bool is_in_time = complete(until, done);
+    if (!is_in_time || problem)
+      return fail(ec::io, "cannot reach " + url_text(url) + ": " + (is_in_time ? problem.message() : "timed out") + "; " + advice.unreachable);
     socket().set_option(tcp::no_delay(true), problem);
     if constexpr (is_tls<Stream>) {
       auto& layer = tls_layer();
@@ -69,12 +69,12 @@ public:
       SSL_set_tlsext_host_name(layer.native_handle(), url.host.c_str());
       done = false;
       layer.async_handshake(asio::ssl::stream_base::client, [&](problem_code what) { problem = what; done = true; });
-      run_until(*io_, until, done);
+      is_in_time = complete(until, done);
       if (problem && !trust.insecure && SSL_get_verify_result(layer.native_handle()) == X509_V_ERR_CERT_HAS_EXPIRED)
         return fail(ec::io, "TLS with " + url_text(url) + " failed: the certificate has expired; " +
                               "ask the node's operator to renew it, or correct this machine's clock");
-      if (!done || problem)
-        return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (done ? problem.message() : "timed out") +
+      if (!is_in_time || problem)
+        return fail(ec::io, "TLS with " + url_text(url) + " failed: " + (is_in_time ? problem.message() : "timed out") +
                               "; " + advice.untrusted);
     }
     if constexpr (is_ws<Stream>) {
@@ -84,9 +84,9 @@ public:
       stream_.binary(true);
       done = false;
       stream_.async_handshake(url.host + ":" + std::to_string(url.port), url.path, [&](problem_code what) { problem = what; done = true; });
-      run_until(*io_, until, done);
-      if (!done || problem)
-        return fail(ec::io, "WebSocket with " + url_text(url) + url.path + " failed: " + (done ? problem.message() : "timed out"));
+      is_in_time = complete(until, done);
+      if (!is_in_time || problem)
+        return fail(ec::io, "WebSocket with " + url_text(url) + url.path + " failed: " + (is_in_time ? problem.message() : "timed out"));
     }
     start_reading();
     return {};
@@ -102,16 +102,10 @@ public:
       stream_.async_write(asio::buffer(data.data(), data.size()), finished);
     else
       asio::async_write(stream_, asio::buffer(data.data(), data.size()), finished);
-    run_until(*io_, until, done);
-    if (!done) {
-      // The handler must not outlive `data`: cut the connection and let it run.
-      problem_code ignored;
-      socket().close(ignored);
-      run_until(*io_, in(std::chrono::seconds(1)), done);
+    if (!complete(until, done))
       ended_ = "timed out writing to the node";
-    } else if (problem) {
+    else if (problem)
       ended_ = problem.message();
-    }
     return ended_ ? fail(ec::io, *ended_) : status{};
   }
 
@@ -155,6 +149,17 @@ public:
   }
 
 private:
+  /// Runs an operation whose handler sets `done`, and returns whether it has ended in time. The handler refers to the
+  /// caller's variables, so after the deadline the connection is closed, which makes it run before this returns.
+  bool complete(deadline until, const bool& done) {
+    run_until(*io_, until, done);
+    if (done)
+      return true;
+    problem_code ignored;
+    socket().close(ignored);
+    run_until(*io_, in(std::chrono::minutes(1)), done);
+    return false;
+  }
   auto& tls_layer() {
     if constexpr (is_ws<Stream>)
       return stream_.next_layer();

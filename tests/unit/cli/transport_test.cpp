@@ -5,6 +5,7 @@
 #include "tests/support/bridge_world.hpp"
 #include "tests/support/scratch_directory.hpp"
 
+#include <boost/asio/ip/tcp.hpp>
 #include <boost/test/unit_test.hpp>
 
 #include <thread>
@@ -142,6 +143,27 @@ BOOST_AUTO_TEST_CASE(addresses_are_read_with_their_usual_ports_and_refused_with_
     BOOST_REQUIRE_MESSAGE(!url, bad);
     BOOST_TEST((url.error().code == ec::configuration), bad);
     BOOST_TEST(url.error().context.find("mqtt://127.0.0.1:1883") != std::string::npos, bad);
+  }
+}
+
+// With AddressSanitizer, this also shows that no handler writes to the variables of an attempt that has ended.
+BOOST_AUTO_TEST_CASE(an_attempt_that_gets_no_answer_times_out_at_each_stage) {
+  using tcp = boost::asio::ip::tcp;
+  const std::pair<const char*, const char*> stages[] = {{"mqtt", "cannot reach"}, {"mqtts", "TLS"}, {"ws", "WebSocket"}};
+  for (const auto& [scheme, stage] : stages) {
+    BOOST_TEST_CONTEXT(scheme) {
+      boost::asio::io_context io;
+      tcp::acceptor silent{io, tcp::v4()};
+      silent.bind({boost::asio::ip::address_v4::loopback(), 0});
+      silent.listen(0);
+      tcp::socket first{io};
+      if (scheme == std::string_view{"mqtt"}) // the kernel ignores further connections while the backlog is full
+        first.connect(silent.local_endpoint());
+      const auto opened = client_transport::connect(url_of(scheme, silent.local_endpoint().port()), {}, in(std::chrono::seconds{1}));
+      BOOST_REQUIRE(!opened);
+      BOOST_TEST(opened.error().context.starts_with(stage), opened.error().context);
+      BOOST_TEST(opened.error().context.find("timed out") != std::string::npos, opened.error().context);
+    }
   }
 }
 
