@@ -31,5 +31,10 @@ class CommandDevice:
     def check_acknowledged_command_cannot_be_unsent(self, message: Json) -> None:
         path = f"/v1/inbox/{message['id']}"
         self.env.until("the device acknowledges", lambda: self.client.request("DELETE", path) is not None)
+        self.env.until("the unsend is refused as too late", self.is_unsend_too_late)
+
+    def is_unsend_too_late(self) -> bool:
+        """An unsend also fails while a node is still starting, which shows nothing."""
         if self.author.unsend(self.command):
             raise Finding("acknowledgement-lost", "a command was unsent after the device had acknowledged it")
+        return "acknowledged" in self.author.last_error
