@@ -127,7 +127,7 @@ test('an unsend while the room bot is removed reaches the members when the group
   await until(() => [owner, anna].every((each) => texts(each).join() === 'last'))
 })
 
-test('an unsend that was deleted with the bot is repeated after the next post of its author', async (t) => {
+test('an unsend that was deleted with the bot is repeated although its author posts nothing', async (t) => {
   const { node, open } = await start(t)
   const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
   const { id } = await owner.createGroup('Care', [anna.permalink])
@@ -139,9 +139,7 @@ test('an unsend that was deleted with the bot is repeated after the next post of
   await anna.send(id, 'deleted after the unsend')
   await replaceRoomBot(node)
   await owner.send(id, 'repaired')
-  await has(anna, 'repaired')
-  await anna.send(id, 'last')
-  await until(() => texts(owner).join() === 'repaired,last')
+  await until(() => texts(owner).join() === 'repaired')
 })
 
 for (const room of ['removed', 'empty', 'paused']) {

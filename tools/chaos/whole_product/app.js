@@ -43,6 +43,10 @@ const commands = {
     const post = me.history(to).find((each) => each.text === text)
     post.takeBack().catch(() => {}) // It rejects when the client closes, and continues after the next start.
   },
+  async unsend({ to, text }) {
+    const post = me.history(to).find((each) => each.text === text)
+    await post.takeBack()
+  },
   async history({ chat }) {
     return { texts: me.history(chat).map(({ text }) => text) }
   },

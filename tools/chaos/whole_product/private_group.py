@@ -249,18 +249,22 @@ class PrivateGroup:
     def history_of(self, device: Messenger) -> set[str]:
         return set(self.call(device, "history", chat=self.id)["texts"])
 
-    def unsend_offline(self) -> None:
-        """The author unsends a post that all have read, and closes before the unsend has reached a node."""
-        self.env.counts["offline unsends"] += 1
+    def post_to_unsend(self) -> Message:
+        """A post of the laptop that all members have read."""
         self.env.until("the laptop posts", lambda: self.post(self.laptop), 90)
         post = self.posts()[-1]
         self.env.until(
             f"all members have {post}", lambda: all(post.token in self.history_of(each) for each in self.members()), 90
         )
         post.optional |= set(post.readers)
-        self.laptop.queue_offline("queueUnsend", self.id, post.token)
-        self.connect(self.laptop)
         self.unsent.add(post.token)
+        return post
+
+    def unsend_offline(self) -> None:
+        """The author closes before the unsend has reached a node."""
+        self.env.counts["offline unsends"] += 1
+        self.laptop.queue_offline("queueUnsend", self.id, self.post_to_unsend().token)
+        self.connect(self.laptop)
 
     def check_unsent(self) -> None:
         """No later restore, recovery or change of members may bring an unsent post back."""

@@ -239,7 +239,7 @@ export class Posts {
 
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
   async #check({ id, signed, number, bot, index, position, isForwarded }, wasHeld) {
-    const { receiver, attachment } = this.#device
+    const { receiver, attachment, messenger } = this.#device
     const { connection } = attachment
     try {
       const entry = await receiver.check(signed)
@@ -248,7 +248,10 @@ export class Posts {
       const outside = { ...factsOf(entry), group: id, number, index, position }
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
-      if (!wasHeld && !isForwarded) this.#noteArrival(outside)
+      if (!wasHeld && !isForwarded) {
+        this.#noteArrival(outside)
+        messenger.unconfirmed.repeatDeletedUnsends(id, entry.index)
+      }
       if (isForwarded && (await this.#isErased(outside.from))) return undefined
       if (!wasHeld && isForwarded && !(await this.#admitForwarded(outside))) return undefined
       return {

@@ -109,6 +109,21 @@ export class Unconfirmed {
     }
   }
 
+  /**
+   * The room has forwarded a post of any member. It handles posts in log order, so an earlier unsend that has neither come back nor been
+   * refused was deleted with the bot.
+   * @param {string} group @param {number} postIndex The log index of the post, not that of the room's message.
+   */
+  repeatDeletedUnsends(group, postIndex) {
+    const { state, messenger } = this.#device
+    for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${group}/`)) {
+      if (!(parseInt(name, 10) < postIndex)) return
+      if (isRefused || !draft || !isUnsend(draft) || !messenger.groups.rosters.isMember(group)) continue
+      state.set({ [`unconfirmed/${group}/${name}`]: null })
+      messenger.groups.postAgain(draft)
+    }
+  }
+
   /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
   async takeRefusal({ from, type, bytes, replyTo, private: isPrivate }) {
     const { state, messenger, sender } = this.#device

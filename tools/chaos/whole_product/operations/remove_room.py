@@ -4,11 +4,15 @@ import time
 
 from ..environment import Environment
 from ..model import ROOM
-from ..private_group import CHANNEL
+from ..private_group import CHANNEL, PrivateGroup
 
 
 def run(env: Environment, rng: random.Random) -> None:
     env.state["forwarded_posts"] = {each.token for each in env.model.all() if each.delivered}
+    replace_bot(env, rng)
+
+
+def replace_bot(env: Environment, rng: random.Random) -> None:
     env.command("bot", "remove", "room", "--yes")
     for message in env.model.all():
         if message.channel == CHANNEL and not message.delivered >= set(message.readers):
@@ -18,8 +22,22 @@ def run(env: Environment, rng: random.Random) -> None:
     time.sleep(rng.uniform(2, 5))
 
 
+def check_deleted_unsend_is_repeated(env: Environment, group: PrivateGroup, rng: random.Random) -> None:
+    """The unsend waits at the paused bot when that is removed, and its device posts nothing afterwards."""
+    env.counts["deleted unsends"] += 1
+    group.resume()
+    post = group.post_to_unsend()
+    env.command("bot", "pause", "room")
+    group.call(group.laptop, "unsend", to=group.id, text=post.token)
+    replace_bot(env, rng)
+    env.until("another member posts", lambda: group.post(group.anna), 90)
+    env.eventually(group.check_unsent, 70)
+
+
 def afterwards(env: Environment, rng: random.Random) -> None:
     """The owner of a private group repairs its room, but the members of the public room have to join again."""
+    if "groups" in env.state:
+        check_deleted_unsend_is_repeated(env, env.state["groups"], rng)
     for message in env.model.all():
         if message.channel == ROOM:
             message.optional |= set(message.readers) - message.delivered
