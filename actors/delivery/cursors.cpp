@@ -42,6 +42,8 @@ void cursors_state::tick() {
 }
 
 caf::result<caf::unit_t> cursors_state::ask(const cursor_asked& whose) {
+  if (whose.identity == all_cursors.identity)
+    return drain();
   const device which{whose.identity, whose.device};
   return pending_.contains(which) || written_now_.contains(which) ? drain() : caf::result<caf::unit_t>{caf::unit};
 }

@@ -13,6 +13,9 @@
 
 namespace signet {
 
+/// Asks for the acknowledgements of all devices. A node of 0.2.0 answers this without writing any.
+inline constexpr cursor_asked all_cursors{};
+
 class cursors_state {
 public:
   static inline const char* name = "cursors";

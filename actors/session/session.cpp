@@ -1,5 +1,6 @@
 #include "actors/session/session.hpp"
 
+#include "actors/delivery/cursors.hpp"
 #include "actors/session/request_dispatcher.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
@@ -332,10 +333,21 @@ void session_state::act(out::publish_identity& what) {
 }
 
 void session_state::act(out::erase& what) {
-  propose({share(retention_entry(what.wish)), true, true}, [this, slot = what.slot](const entry_outcome& outcome) {
-    const auto& [problem, applied, no_room] = outcome;
-    step(in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
-  });
+  const auto erase = [this, entry = share(retention_entry(what.wish)), slot = what.slot] {
+    propose({entry, true, true}, [this, slot](const entry_outcome& outcome) {
+      const auto& [problem, applied, no_room] = outcome;
+      step(in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
+    });
+  };
+  if (what.wish.what != retention_command::kind::message)
+    return erase();
+  // An unsend must not overtake an acknowledgement that some node has confirmed but not yet written.
+  const auto ask_other_nodes = [this, erase] {
+    self_->request(services_->replica, cursor_timeout, all_cursors)
+      .then([=](caf::unit_t) { erase(); }, [=](const caf::error&) { erase(); });
+  };
+  self_->request(services_->cursors, cursor_timeout, all_cursors)
+    .then([=](caf::unit_t) { ask_other_nodes(); }, [=](const caf::error&) { ask_other_nodes(); });
 }
 
 void session_state::act(out::find_proof& what) {

@@ -228,6 +228,21 @@ class Reading(Sessions):
             reader.cursor()  # its answer comes after what was acknowledged before has been read
             reader.close()
 
+    def test_an_unsend_right_after_a_confirmed_acknowledgement_is_refused_on_every_node(self):
+        alice, bob = self.person(), self.person()
+        authors = [self.attach(each, alice, "at " + each.name, topics=("signet/v1/receipts",))
+                   for each in self.cluster.members]
+        lane = authors[0].lane(bob.permalink)
+        for member in self.cluster.members:
+            reader = self.attach(member, bob, "phone", auto_ack=False)
+            for author in authors:
+                self.send(author, lane, "command")
+                message, = reader.messages(1)
+                self.assertEqual(reader.acknowledge(message["position"])["code"], 0)
+                answer = author.ask(erase={"index": message["index"]})
+                self.assertEqual(answer["props"].get("reason"), "acknowledged")
+            reader.close()
+
     def test_an_inbox_filled_while_its_node_is_dead_is_read_elsewhere_in_order(self):
         alice, bob = self.person(), self.person()
         reader = self.attach(self.c, bob, "phone")

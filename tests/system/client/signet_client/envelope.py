@@ -44,8 +44,9 @@ NOTICE = Layout(3, {"serverTimeMs": (0, "Q"), "expiring": (8, "Q"), "renewed": (
                 {"closing": "text", "refused": "text"},
                 union=(16, ["expiring", "renewed", "closing", "cursor", "refused", "stale"]),
                 slots={"closing": 0, "refused": 0})
-REQUEST = Layout(2, {"explicitAcks": (2, "?"), "deliverFrom": (8, "Q")}, {"renew": "text"},
-                 union=(0, ["renew", "explicitAcks", "deliverFrom", "where"]))
+ERASURE = Layout(1, {"index": (0, "Q")}, {"link": "data"})
+REQUEST = Layout(2, {"explicitAcks": (2, "?"), "deliverFrom": (8, "Q")}, {"renew": "text", "erase": ERASURE},
+                 union=(0, ["renew", "explicitAcks", "deliverFrom", "where", "erase"]), slots={"renew": 0, "erase": 0})
 
 OUTCOMES = ["malformed", "accepted", "duplicate", "fork", "gap", "notForHere", "revokedKey", "wrongKeyPurpose",
             "tooLarge", "rateLimited", "badSignature", "fileMissing", "objectFork"]
