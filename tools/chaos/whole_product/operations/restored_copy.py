@@ -53,13 +53,13 @@ def is_possible(env: Environment) -> bool:
 def use_copy(env: Environment, rng: random.Random, nodes: list[Node]) -> None:
     node = rng.choice(nodes)
     env.until("the copy is ready", lambda: all(each.status().get("ready") for each in nodes))
+    files_before = env.file_status(node)["count"]  # before the rule for read messages can delete any
     reader = copy.copy(env.offline_reader)
     reader.home = shutil.copytree(reader.home, node.cluster.directory / "reader")
     env.until("the copy serves an inbox with its files", lambda: reader.inbox("--from", 1, node=node)[0])
     done = reader.run_as_self("send", "--to", env.bob.permalink, "--file", __file__, node=node)
     if done.returncode == 0 and env.keeps_files_in_bucket():
         raise Finding("copy-accepts-files", "a restored copy has acknowledged a file that cannot be in the bucket")
-    files_before = env.file_status(node)["count"]
     env.command("retention", "set", "--yes", "--read", "1s", "--unread", "1s", "--backups", "1s", node=node)
     done = env.try_command("backup", env.bucket.backup_location, "--passphrase-file", env.backup_key, node=node)
     if done.returncode != CODES["configuration"]:
