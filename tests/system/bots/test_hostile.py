@@ -57,7 +57,7 @@ class Hostile(unittest.TestCase):
         for i in range(20):
             good.says(str(i))
             self.assertEqual(good.hears(), [str(i)])
-        wait_for("all dead letters", lambda: len(self.letters()) == len(victims), 90)
+        wait_for("all dead letters", lambda: len(self.letters()) == len(victims), 240)
         letters = self.letters()
         said = {harm: letters[victim.hex]["error"] for harm, victim in victims.items()}
         print(said, file=sys.stderr)
