@@ -249,9 +249,14 @@ class PrivateGroup:
     def history_of(self, device: Messenger) -> set[str]:
         return set(self.call(device, "history", chat=self.id)["texts"])
 
-    def post_to_unsend(self) -> Message:
-        """A post of the laptop that all members have read."""
-        self.env.until("the laptop posts", lambda: self.post(self.laptop), 90)
+    def set_marks(self, device: Messenger, is_on: bool) -> None:
+        device.close()
+        device.settings["marks"] = is_on
+        self.connect(device)
+
+    def post_to_unsend(self, author: Messenger) -> Message:
+        """A new post that all members have read."""
+        self.env.until(f"{author.name} posts", lambda: self.post(author), 90)
         post = self.posts()[-1]
         self.env.until(
             f"all members have {post}", lambda: all(post.token in self.history_of(each) for each in self.members()), 90
@@ -263,7 +268,7 @@ class PrivateGroup:
     def unsend_offline(self) -> None:
         """The author closes before the unsend has reached a node."""
         self.env.counts["offline unsends"] += 1
-        self.laptop.queue_offline("queueUnsend", self.id, self.post_to_unsend().token)
+        self.laptop.queue_offline("queueUnsend", self.id, self.post_to_unsend(self.laptop).token)
         self.connect(self.laptop)
 
     def check_unsent(self) -> None:

@@ -26,12 +26,15 @@ def check_deleted_unsend_is_repeated(env: Environment, group: PrivateGroup, rng:
     """The unsend waits at the paused bot when that is removed, and its device posts nothing afterwards."""
     env.counts["deleted unsends"] += 1
     group.resume()
-    post = group.post_to_unsend()
+    author = group.anna  # not the owner, whose repair of the room is a post
+    group.set_marks(author, False)  # marks are posts too
+    post = group.post_to_unsend(author)
     env.command("bot", "pause", "room")
-    group.call(group.laptop, "unsend", to=group.id, text=post.token)
+    group.call(author, "unsend", to=group.id, text=post.token)
     replace_bot(env, rng)
-    env.until("another member posts", lambda: group.post(group.anna), 90)
+    env.until("another member posts", lambda: group.post(group.phone), 90)
     env.eventually(group.check_unsent, 70)
+    group.set_marks(author, True)
 
 
 def afterwards(env: Environment, rng: random.Random) -> None:
