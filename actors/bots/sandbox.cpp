@@ -205,6 +205,12 @@ void close_system_calls(bool network, std::uint64_t memory_bytes) {
                          SCMP_SYS(futimesat), SCMP_SYS(utimensat), SCMP_SYS(setxattr), SCMP_SYS(lsetxattr), SCMP_SYS(fsetxattr),
                          setxattrat, SCMP_SYS(removexattr), SCMP_SYS(lremovexattr), SCMP_SYS(fremovexattr), removexattrat, file_setattr})
     refuse(call);
+  // Landlock checks an open by its access mode. Mode 3 asks for no right, and O_RDONLY for none to write, yet both can truncate.
+  for (const auto& [call, flags] : {std::pair{SCMP_SYS(open), 1U}, std::pair{SCMP_SYS(openat), 2U}}) {
+    refuse(call, {is(flags, O_ACCMODE, O_ACCMODE)}, EACCES);
+    refuse(call, {is(flags, O_RDONLY | O_TRUNC, O_ACCMODE | O_TRUNC)}, EACCES);
+  }
+  refuse(SCMP_SYS(openat2), {}, ENOSYS);  // its flags are in memory, where a filter cannot read them
   // Memory that no limit of a process counts and that outlives it.
   for (const int call : {SCMP_SYS(shmget), SCMP_SYS(msgget), SCMP_SYS(semget), SCMP_SYS(mq_open)})
     refuse(call);

@@ -95,6 +95,16 @@ class Python(Sandboxed):
 class PythonWithoutRoot(Python):
     node_type = UnprivilegedNode
 
+    def test_no_access_mode_truncates_a_file_of_the_node(self) -> None:
+        scratch = self.node.data / "scratch"
+        scratch.write_text("everything")
+        os.chown(scratch, self.node.data.stat().st_uid, -1)
+        for mode in range(4):
+            statements = f"import os; os.open('{scratch}', {mode} | os.O_TRUNC)"
+            self.assertEqual(self.answer(statements), "PermissionError", mode)
+        self.assertEqual(scratch.read_text(), "everything")
+        self.assertEqual(self.answer("open('/dev/null', 'w').write('discarded')"), "done")
+
 
 class Output(Sandboxed):
     def test_prints_are_logged_and_a_malformed_result_fails_its_turn(self) -> None:
