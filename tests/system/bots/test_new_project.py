@@ -1,10 +1,14 @@
 """signet new bot --language: each project passes its test, is deployed, and answers."""
+import http.server
+import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -14,6 +18,16 @@ from node import Node  # noqa: E402
 from visitors import ROLES, Client, codes, envelope  # noqa: E402
 
 GUIDE = HERE.parents[2] / "docs/typescript.md"
+SDK_PACKAGES = HERE.parents[2] / "bots/typescript/node_modules"
+
+
+class EmptyRegistry(http.server.BaseHTTPRequestHandler):
+    def do_GET(self) -> None:
+        self.server.asked.append(self.path)
+        self.send_error(404)
+
+    def log_message(self, *arguments: object) -> None:
+        pass
 
 
 class NewProject(unittest.TestCase):
@@ -63,6 +77,38 @@ class NewProject(unittest.TestCase):
         for path, source in re.findall(r"^```ts (\S+)\n(.*?)^```$", GUIDE.read_text(), re.M | re.S):
             (project / path).write_text(source)
         self.assertRegex(self.shell(project, "npm install && npm test"), r"\bpass 2\b")
+        self.check_deployment(project)
+
+    def start_registry(self) -> http.server.HTTPServer:
+        registry = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), EmptyRegistry))
+        registry.asked = []
+        threading.Thread(target=registry.serve_forever).start()
+        self.addCleanup(registry.shutdown)
+        return registry
+
+    def test_no_package_manager_asks_a_registry_for_the_sdk(self) -> None:
+        tools = shutil.copytree(HERE / "package_managers", self.work / "tools")
+        self.shell(tools, "npm ci --ignore-scripts")
+        registry = self.start_registry()
+        url = f"http://127.0.0.1:{registry.server_port}"
+        isolated = f'env -i "PATH=$PATH" HOME={tools} npm_config_update_notifier=false npm_config_audit=false'
+        berry = f"YARN_NPM_REGISTRY_SERVER={url} YARN_UNSAFE_HTTP_WHITELIST=127.0.0.1 YARN_ENABLE_TELEMETRY=0"
+        for name, install in (
+            ("npm", f"npm install --registry {url}"),
+            ("pnpm", f"node {tools}/node_modules/pnpm/bin/pnpm.cjs install --registry {url}"),
+            ("yarn1", f"node {tools}/node_modules/yarn/bin/yarn.js install --registry {url}"),
+            ("yarn4", f"{berry} node {tools}/node_modules/@yarnpkg/cli-dist/bin/yarn.js install"),
+        ):
+            with self.subTest(name):
+                project = self.create(f"with_{name}", "typescript", "npm install && npm test")
+                for manifest in (project / "package.json", project / "signet-bot/package.json"):
+                    manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "devDependencies": {}}))
+                self.shell(project, f"{isolated} {install}")
+                self.assertEqual(registry.asked, [])
+                self.assertEqual((project / "node_modules/signet-bot").resolve(), project.resolve() / "signet-bot")
+        # The empty registry has no compiler. All four have made the same link, so one deployment covers them.
+        (project / "node_modules/@types").symlink_to(SDK_PACKAGES / "@types")
+        self.shell(project, f"{SDK_PACKAGES}/.bin/tsc --build")
         self.check_deployment(project)
 
     def test_an_unknown_language_creates_nothing(self) -> None:
