@@ -80,7 +80,7 @@ signet_compile_together(replication backup clocks commit_path failpoints healing
 signet_compile_together(messages batch box entry_kinds identity json_input json_struct keys labels log_tree login operator_key)
 signet_compile_together(messages canonical delivery merkle passphrase typed_values)
 signet_compile_together(bots actors bot_core bot_keys bot_runner bot_seals cpu_brake history process_host rejections)
-signet_compile_together(bots earlier_release executor_session fair_queue fairness placement program_archive runner_costs workflows)
+signet_compile_together(bots earlier_release executor_session fair_queue fairness placement program_archive runner_costs sandbox workflows)
 signet_compile_together(testing actors capture explore replay seals waiting)
 signet_compile_together(testing saga workflows world)
 signet_compile_together(sdk bot dialogue schedule state turn_json witness)

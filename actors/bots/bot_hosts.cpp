@@ -174,6 +174,8 @@ void bot_hosts::on(bot_host_starved&& event) {
   if (const auto found = hosts_.find(event.host); found != hosts_.end())
     for (auto& [id, turn] : found->second.turns) {
       turn.starved_ms += event.ms;
+      if (event.is_starting)
+        turn.deadline_max = turn.deadline_max + event.ms;
       turn.deadline = std::min(turn.deadline + event.ms, turn.deadline_max);
     }
 }

@@ -135,7 +135,11 @@ struct bot_host_ended {
   bool has_begun = true;  ///< false: no turn is to blame, for it has read no request of them
 };
 /// Its process wanted to run and got no core for so long: no turn of it is to blame for that.
-struct bot_host_starved { std::uint64_t host = 0; std::uint64_t ms = 0; };
+struct bot_host_starved {
+  std::uint64_t host = 0;
+  std::uint64_t ms = 0;
+  bool is_starting = false;  ///< it was still starting instead. The host limits that time, so all of it is excused
+};
 struct bot_turn_ended {
   std::uint64_t host = 0;
   bots::turn_result result;

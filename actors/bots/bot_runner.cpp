@@ -258,7 +258,8 @@ host_listener bot_state::listener(std::uint64_t host) {
             if (has_read)
               held->emplace_back(bot_range_read{host, turn.id, turn.rows.back()});
             return has_read;
-          }};
+          },
+          [=](std::chrono::milliseconds time) { tell(bot_host_starved{host, static_cast<std::uint64_t>(time.count()), true}); }};
 }
 
 /// On the thread of a host. While a turn runs, no other one of its conversation ends, so it sees what it would see on ours.

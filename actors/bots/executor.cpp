@@ -151,24 +151,21 @@ host_listener bot_executor::listener(std::uint64_t id) {
   const auto tell = [this](executor_message message) {
     post_([this, message = std::move(message)] { send_from_host(message); });
   };
-  return {[=] {
-            tell({kind::ready, id});
-          },
-          [this, id](bots::turn_result result, std::chrono::milliseconds cpu) {
-            post_([this, id, cpu, result = std::move(result)] { send_result(id, result, cpu); });
-          },
-          [=](std::string why, bool has_begun) {
-            tell({kind::ended, id, 0, has_begun, std::move(why)});
-          },
-          [=](std::string line) {
-            tell({kind::said, id, 0, 0, std::move(line)});
-          },
-          [=](std::chrono::milliseconds time) {
-            tell({kind::starved, id, 0, static_cast<std::uint64_t>(time.count())});
-          },
-          [=] {
-            tell({kind::overdrawn, id});
-          }};
+  host_listener out;
+  out.ready = [=] { tell({kind::ready, id}); };
+  out.turn_ended = [this, id](bots::turn_result result, std::chrono::milliseconds cpu) {
+    post_([this, id, cpu, result = std::move(result)] { send_result(id, result, cpu); });
+  };
+  out.ended = [=](std::string why, bool has_begun) { tell({kind::ended, id, 0, has_begun, std::move(why)}); };
+  out.said = [=](std::string line) { tell({kind::said, id, 0, 0, std::move(line)}); };
+  out.starved = [=](std::chrono::milliseconds time) {
+    tell({kind::starved, id, 0, static_cast<std::uint64_t>(time.count())});
+  };
+  out.starting = [=](std::chrono::milliseconds time) {
+    tell({kind::starved, id, 1, static_cast<std::uint64_t>(time.count())});
+  };
+  out.overdrawn = [=] { tell({kind::overdrawn, id}); };
+  return out;
 }
 
 void bot_executor::send_result(std::uint64_t id, const bots::turn_result& result, std::chrono::milliseconds cpu) {

@@ -47,7 +47,7 @@ struct executor_message {
     ended,   ///< value: bot_host_ended::has_begun; text: why
     lost,    ///< text: why
     result,  ///< id: the run; value: CPU time << 32 | time on this node, in ms; text: the result
-    starved, ///< value: ms
+    starved, ///< value: ms; id: 1 for bot_host_starved::is_starting, which release 0.3.0 ignores
     overdrawn,
     checked, ///< id: the run; value: 1 + bot_host_checked::held_ms, or 0
     said,    ///< text: a line of the program's log

@@ -2,6 +2,7 @@
 // HOST: what runs the turns of a bot's program. Two kinds: a process of its own in a sandbox, and a program within the
 // node, which is trusted with everything.
 
+#include "actors/bots/sandbox/limits.hpp"
 #include "actors/bots/trusted_bots.hpp"
 
 #include "messages/bytes.hpp"
@@ -30,6 +31,8 @@ struct host_listener {
   std::function<void()> results_ended{};
   /// A running turn wants rows: adds a range to `turn.rows`. False: the turn has to ask with its result. Empty: all turns have to.
   std::function<bool(bots::turn_request& turn, const bots::rows_wanted&)> read_rows{};
+  /// The program has left its first request unread for so long, which counts against no turn. Empty: reported as `starved`.
+  std::function<void(std::chrono::milliseconds)> starting{};
 };
 
 class bot_host {
@@ -51,6 +54,7 @@ struct host_program {
   bool braked = false;                ///< cpu_brake holds it while it has turns at work
   std::string files{};                ///< see sandbox_rules
   bool memory_only = false;           ///< the store is encrypted, so an archive must not be unpacked on a disk
+  std::chrono::seconds start_limit = bot_start_limit;  ///< for reading the first request
 };
 /// Never fails here: what goes wrong comes as `ended`.
 std::unique_ptr<bot_host> start_process_host(host_program program, host_listener listener);

@@ -1,8 +1,8 @@
 #include "actors/bots/host_factory.hpp"
 
-#include "actors/bots/rendezvous.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/files/bot_access.hpp"
+#include "messages/util/fnv1a.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/read.hpp"
 

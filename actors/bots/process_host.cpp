@@ -7,7 +7,8 @@
 #include "actors/bots/process_state.hpp"
 #include "actors/bots/row_server.hpp"
 #include "actors/bots/sandbox.hpp"
-#include "actors/bots/unpacked_program.hpp"
+#include "actors/bots/sandbox/unpacked_program.hpp"
+#include "actors/bots/start_timer.hpp"
 #include "row_lines.hpp"
 #include "signet/turn_json.hpp"
 
@@ -137,6 +138,7 @@ private:
       is_outdated_ = has_read_ = false;
       requests_taken_ = 0;
       results_ = {};
+      start_timer_.reset();
       wake();
       why = run_process();
     }
@@ -159,7 +161,7 @@ private:
     report_dropped_lines();
     int status = 0;
     while (::waitpid(child_, &status, 0) < 0 && errno == EINTR) {}
-    return why.empty() ? describe_end(status) : why;
+    return why.empty() ? describe_end(status) + (limit_reported_.empty() ? "" : "; " + limit_reported_) : why;
   }
 
   /// Empty: it runs.
@@ -260,19 +262,23 @@ private:
       }
       if (now >= memory_again) {
         memory_again = now + memory_period;
-        if (exceeds_memory()) {
+        if (auto limit = find_exceeded_limit(); !limit.empty()) {
           has_begun_ = has_read_ && !open_.empty();
-          return "its process exceeded the memory limit of " + std::to_string(program_.manifest.memory_mib) + " MiB";
+          return "its process exceeded the " + limit;
         }
       }
       if (now >= starving_again && !open_.empty()) {
         starving_again = now + starving_period;
-        if (const auto starved = starved_now(); starved > std::chrono::milliseconds{})
-          listener_.starved(starved);
+        report_lost_time();
       }
       if (!has_read_ && reads_now()) {
+        report_lost_time();
         has_read_ = true;
         used_before_ = cpu_time_of(child_);
+      }
+      if (!has_read_ && start_timer_ && start_timer_->has_expired()) {
+        has_begun_ = false;
+        return "it did not read its first request within the start limit of " + std::to_string(program_.start_limit.count()) + " s";
       }
       if (is_loading_ && was_ready_)
         is_loading_ = !has_read_ && !is_process_idle(child_) && cpu_time_of(child_) < loading_cpu_max;
@@ -313,6 +319,24 @@ private:
     return {};
   }
 
+  /// Tells the listener of the time that the open turns have lost through no fault of their own.
+  void report_lost_time() {
+    const auto starved = starved_now();
+    if (!has_read_ && start_timer_)
+      (listener_.starting ? listener_.starting : listener_.starved)(start_timer_->advance(std::chrono::steady_clock::now(), starved));
+    else if (starved > std::chrono::milliseconds{})
+      listener_.starved(starved);
+  }
+
+  /// The limits that the kernel does not enforce in every case. Empty: none is exceeded.
+  std::string find_exceeded_limit() const {
+    if (exceeds_memory())
+      return "memory limit of " + std::to_string(program_.manifest.memory_mib) + " MiB";
+    if (count_threads(child_) > bot_threads_max)
+      return "limit of " + std::to_string(bot_threads_max) + " threads";
+    return {};
+  }
+
   /// For memory that the kernel's limit does not count, such as shared or write-protected pages. The margin leaves an ordinary
   /// leak to the kernel, which fails the allocation in the turn that makes it.
   bool exceeds_memory() const {
@@ -331,11 +355,11 @@ private:
     return max.count() > 0 && cpu_time_of(child_) - used_before_ > max;
   }
 
-  /// Each turn begins without it.
+  /// Each turn begins without it, and a slow start is not made ten times as slow.
   void brake() {
     if (!brake_)
       return;
-    if (open_.empty())
+    if (open_.empty() || !has_read_)
       brake_->take_off();
     else
       brake_->put_on(child_);
@@ -357,8 +381,10 @@ private:
     for (auto& [request, cpu_max] : news) {
       out_ += bots::to_line(request);
       out_ += '\n';
-      if (requests_taken_++ == 0)
+      if (requests_taken_++ == 0) {
         first_left_ = out_.size();
+        start_timer_.emplace(std::chrono::steady_clock::now(), program_.start_limit);
+      }
       request.state = {};  // what a result refers to stays
       const auto id = request.id;
       open_.emplace(id, turn{std::move(request), cpu_max});
@@ -407,7 +433,7 @@ private:
     if (!results_.add({buffer, static_cast<std::size_t>(n)}, bots::line_bytes_max, [&](std::string_view line) { take_result(line); }))
       problem = "it wrote a line of more than " + std::to_string(bots::line_bytes_max) + " bytes";
     else if (babble_ > babble_bytes_max)
-      problem = "it floods its standard output with what is no result";
+      problem = "it exceeded the limit of " + std::to_string(babble_bytes_max >> 20) + " MiB of standard output between two results";
     if (listener_.results_ended)
       listener_.results_ended();
     return problem.empty();
@@ -442,6 +468,9 @@ private:
       result.error = why.what();
       result.outside = bots::find_outside_calls(line, found->second.request);
     }
+    if (const auto limit = explain_limit(result.error.value_or(""), program_.manifest.memory_mib); !limit.empty())
+      *result.error += "; " + limit;
+    limit_reported_.clear();
     babble_ = 0;
     is_loading_ = false;
     const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
@@ -470,6 +499,8 @@ private:
   void say(std::string_view line) {
     said_ahead_ += line.size() + said_line_cost_bytes;
     listener_.said(std::string{line.substr(0, said_line_bytes_max)});
+    if (limit_reported_.empty())
+      limit_reported_ = explain_limit(line, program_.manifest.memory_mib);
   }
   std::size_t hear() {
     char buffer[4096];
@@ -509,6 +540,8 @@ private:
   std::uint64_t requests_taken_ = 0;
   bool has_read_ = false;           ///< the first request
   bool has_begun_ = false, was_ready_ = false;
+  std::optional<start_timer> start_timer_;  ///< none before the first request
+  std::string limit_reported_;      ///< what explain_limit() has found in the log since the last result
   std::string name_files_;
   bool is_outdated_ = false;        ///< it can look up no names any more: further requests are for a new process
   std::map<std::uint64_t, turn> open_;

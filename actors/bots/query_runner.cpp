@@ -131,17 +131,21 @@ host_listener query_runner::listener() {
       start_waiting();
     });
   };
-  const auto extend_deadlines = [this](std::chrono::milliseconds by) {
-    for (auto& [id, each] : running_)
-      each.deadline = std::min(each.deadline + static_cast<std::uint64_t>(by.count()), each.deadline_max);
+  const auto extend_deadlines = [this](std::chrono::milliseconds time, bool is_starting) {
+    const auto by = static_cast<std::uint64_t>(time.count());
+    for (auto& [id, each] : running_) {
+      each.deadline_max = each.deadline_max + (is_starting ? by : 0);
+      each.deadline = std::min(each.deadline + by, each.deadline_max);
+    }
   };
   return {.ready = [=, this] { post([this] { is_ready_ = true; }); },
           .turn_ended = [=, this](const bots::turn_result& result, auto) { post([=, this] { on_result(result); }); },
           .ended = [=, this](const std::string& why,
                              bool has_begun) { post([=, this] { on_host_ended(why, has_begun); }); },
           .said = [this](const std::string& line) { ports_.post([=, this] { log(line); }); },
-          .starved = [=](std::chrono::milliseconds time) { post([=] { extend_deadlines(time); }); },
-          .overdrawn = [] {}};
+          .starved = [=](std::chrono::milliseconds time) { post([=] { extend_deadlines(time, false); }); },
+          .overdrawn = [] {},
+          .starting = [=](std::chrono::milliseconds time) { post([=] { extend_deadlines(time, true); }); }};
 }
 
 void query_runner::on_result(bots::turn_result result) {

@@ -183,7 +183,7 @@ void remote_hosts::take(const std::string& node, peer& from, executor_message me
     case ready: events_.emplace_back(bot_host_ready{id}); break;
     case ended: events_.emplace_back(bot_host_ended{id, std::move(message.text), message.value != 0}); break;
     case lost: events_.emplace_back(bot_host_lost{id, std::move(message.text)}); break;
-    case starved: events_.emplace_back(bot_host_starved{id, message.value}); break;
+    case starved: events_.emplace_back(bot_host_starved{id, message.value, message.id != 0}); break;
     case overdrawn: events_.emplace_back(bot_host_overdrawn{id}); break;
     case checked:
       events_.emplace_back(

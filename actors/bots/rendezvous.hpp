@@ -3,6 +3,7 @@
 // only the actors of that node move.
 
 #include "messages/ids.hpp"
+#include "messages/util/fnv1a.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -10,13 +11,6 @@
 #include <vector>
 
 namespace signet {
-
-inline std::uint64_t fnv1a(std::string_view text) {
-  std::uint64_t out = 0xcbf29ce484222325;
-  for (const char c : text)
-    out = (out ^ static_cast<std::uint8_t>(c)) * 0x100000001b3;
-  return out;
-}
 
 /// The permalink is a hash already, and the finalizer of SplitMix64 makes the weights of different nodes independent.
 inline std::uint64_t rendezvous_weight(std::uint64_t node_hash, const permalink& actor) {

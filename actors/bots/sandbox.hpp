@@ -6,14 +6,14 @@
 //   files          Landlock: system libraries and interpreters may be read and run, nothing can be written, the node's data
 //                  cannot be seen. On a kernel without Landlock the user alone protects them; without either the program is
 //                  not started, unless the operator allows it: node.unconfined_bots
-//   system calls   seccomp: no new processes, no sockets unless granted and then only IP, no signals to others, no tracing, no
-//                  changes of files by their path, no mounts, no kernel modules or keys
-//   amounts        writable memory, stack, open files, file size, threads, no core dumps. A node adds a low priority, and one core less
-//                  than it has: process_host.cpp
+//   system calls   seccomp, with an allowlist: sandbox/call_filter.hpp
+//   amounts        writable memory, stack, open files, file size, threads, no core dumps: sandbox/limits.hpp. A node adds a low priority, and
+//                  one core less than it has: process_host.cpp
 //   environment    of the node's variables only those that begin with BOT_, the bot's name and __: addresses and passwords for it
 //   time           the runner ends a process whose turn takes too long; the process dies with the node
-// What is refused answers EPERM, so a program that probes goes on without it.
+// A refused call fails with an errno, so a program that probes goes on without it.
 
+#include "actors/bots/sandbox/give_up.hpp"
 #include "messages/bytes.hpp"
 #include "messages/util/descriptor.hpp"
 
@@ -41,8 +41,6 @@ std::string name_files_now();
 std::vector<char*> exec_pointers(std::vector<std::string>& words);
 /// The prefix of the node's environment variables that a bot sees.
 std::string variables_of(std::string_view bot);
-/// The user and the group of a bot's processes where the node runs as root.
-std::uint32_t sandbox_user(std::string_view bot);
 /// The descriptor on which the program must be open in the new process: a file, or the directory of an unpacked_program.
 inline constexpr int sandbox_program_fd = 3;
 /// If something is open on this one, the launcher closes it when it becomes the program, or ends.
@@ -57,8 +55,6 @@ std::vector<std::string> sandbox_arguments(const sandbox_rules& rules);
 inline constexpr const char* sandbox_word = "bot-sandbox";
 /// Where the launcher looks for node.unconfined_bots: the variable that overrides this key. A node sets it for its processes.
 inline constexpr const char* unconfined_bots_variable = "SIGNET_NODE_UNCONFINED_BOTS";
-/// Exit code of a process that could not become its program; a line on standard error says why.
-inline constexpr int sandbox_failed = 126;
 
 /// The other end, called by main when the first argument is sandbox_word. Does not return if all goes well.
 int enter_sandbox(int argc, char** argv);

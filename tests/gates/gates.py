@@ -40,7 +40,7 @@ rooms = {
     "caf/": (r"^actors/", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),
     "sodium": (r"^messages/envelope/", r"^messages/seams\.cpp$", r"^storage/lmdb/",
                r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
-    "seccomp.h": (r"^actors/bots/sandbox\.cpp$",),
+    "seccomp.h": (r"^actors/bots/sandbox/",),
 }
 for f in code:
     for target in re.findall(r"#include <([^>]+)>", text[f]):

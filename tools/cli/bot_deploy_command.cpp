@@ -1,6 +1,6 @@
 #include "tools/cli/bot_deploy_command.hpp"
 
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "tools/cli/bot_commands.hpp"

@@ -1,6 +1,6 @@
 #include "tools/cli/bot_directory.hpp"
 
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/util/json_input.hpp"
 #include "tools/cli/client_library.hpp"

@@ -1,7 +1,8 @@
 #include "tools/cli/bot_program.hpp"
 
 #include "actors/bots/sandbox.hpp"
-#include "actors/bots/unpacked_program.hpp"
+#include "actors/bots/sandbox/limits.hpp"
+#include "actors/bots/sandbox/unpacked_program.hpp"
 #include "json_fields.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
@@ -30,7 +31,7 @@ namespace {
 constexpr std::size_t output_bytes_max = 1U << 20;
 constexpr const char* describing_bot = "describe";
 constexpr int command_not_found = 127;  ///< exit status of env and of shells
-constexpr unsigned describe_seconds = 10;
+constexpr unsigned describe_seconds = bot_start_limit.count();
 constexpr std::uint32_t describe_memory_mib = 1'024;
 constexpr std::size_t state_text_bytes_max = output_bytes_max;
 
@@ -74,6 +75,8 @@ result<finished_command> ask_program(bytes_view program, const std::string& argu
   read_all(said.get(), errors, std::chrono::steady_clock::now() + std::chrono::seconds{1});
   if (argument != "--shapes")  // programs need not know it
     std::cerr << harmless_lines(errors);
+  if (done)
+    done->limit = explain_limit(errors, describe_memory_mib);
   return done;
 }
 
@@ -177,6 +180,8 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
     return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno) + hint);
   }
   const auto done = ask_program(*content, "--describe");
+  if (!done && done.error().code == ec::unknown_outcome)
+    return refuse("did not answer within the start limit of " + std::to_string(describe_seconds) + " s");
   if (!done)
     return refuse("did not answer (" + done.error().context + ")");
   if (done->status == sandbox_failed)
@@ -184,6 +189,11 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   if (done->status == command_not_found)
     return fail(ec::configuration, path + " needs an interpreter or a library that the sandbox does not find; install it under /usr, here and on "
         "every node (see docs/sandbox.md)");
+  if (done->status != 0 && !done->limit.empty())
+    return fail(ec::configuration, file.string() + " --describe exited with status " + std::to_string(done->status) + "; " + done->limit +
+        " (see docs/sandbox.md)");
+  if (done->output.size() >= output_bytes_max)
+    return refuse("exceeded the limit of " + std::to_string(output_bytes_max >> 20) + " MiB of standard output");
   if (done->status != 0) {
     const bool is_script = file.extension() == ".py" || needs_file_name(file, {});
     const auto* hint = is_script ? " (if it imports other files of yours, deploy the project's directory instead)" : "";

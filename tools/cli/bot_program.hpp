@@ -14,6 +14,7 @@ namespace signet::cli {
 struct finished_command {
   int status = 0;      ///< exit code; 128 + N: signal N
   std::string output;  ///< standard output, at most 1 MiB
+  std::string limit{};  ///< for a bot's program: the limit of the sandbox that its standard error points to, if any
 };
 /// Runs a command with the rights of the caller; its errors go to `errors` or our standard error. `arguments[0]`: a path, or a name to be
 /// looked up in PATH. `program`: a descriptor for the sandbox (actors/bots/sandbox.hpp), or -1. `input`: a descriptor to read from,

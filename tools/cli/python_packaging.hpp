@@ -1,7 +1,7 @@
 #pragma once
 // The module signet_bot, which this binary contains and deploys together with each Python bot.
 
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 
 namespace signet::cli {
 

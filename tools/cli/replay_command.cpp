@@ -3,7 +3,7 @@
 #include "actors/bots/bot_settings.hpp"
 #include "actors/bots/history.hpp"
 #include "actors/bots/host.hpp"
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/turn_judge.hpp"
 #include "signet/bot.hpp"

@@ -1,6 +1,8 @@
 """The ways in which a handler ends early."""
 from __future__ import annotations
 
+import errno
+import os
 import re
 import sys
 import traceback
@@ -44,6 +46,11 @@ def _advice_for(why: BaseException) -> str:
         return ": " + NO_ASYNCIO
     if type(why) is TypeError and re.search("can't be (used in 'await' expression|awaited)$", str(why)):
         return ": " + NOT_AWAITABLE
+    # From these two, the node can tell which limit of the sandbox the handler has reached.
+    if isinstance(why, OSError) and why.errno in (errno.EMFILE, errno.ENOMEM):
+        return ": " + os.strerror(why.errno)
+    if type(why) is RuntimeError and str(why) == "can't start new thread":
+        return ": can't start new thread"
     return ""
 
 

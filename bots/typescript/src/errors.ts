@@ -20,13 +20,23 @@ export class CallFailed extends Error {
   }
 }
 
+/** From these codes, the node can tell which limit of the sandbox a handler has reached. */
+const LIMIT_CODES: unknown[] = ['EMFILE', 'ENOMEM', 'ERR_WORKER_INIT_FAILED']
+
+function describeType(error: Error): string {
+  const { code } = error as { code?: unknown }
+  if (LIMIT_CODES.includes(code)) return `${error.constructor.name}: ${String(code)}`
+  if (error instanceof RangeError && error.message === 'Array buffer allocation failed') return String(error)
+  return error.constructor.name
+}
+
 /** The message of any error other than a BotError may quote a user, so only its type and its stack are reported. */
 export function describeError(error: unknown): { error: string; trace: string } {
   if (!(error instanceof Error)) return { error: `a thrown ${typeof error}`, trace: '' }
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + error.message.length).match(/(?<=^ {4}at ).*/gm) ?? []
   return {
-    error: error instanceof BotError ? toUnicode(error.message) : error.constructor.name,
+    error: error instanceof BotError ? toUnicode(error.message) : describeType(error),
     trace: frames.join('\n')
   }
 }

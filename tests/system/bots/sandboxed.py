@@ -3,6 +3,7 @@ import os
 import pathlib
 import shutil
 import sys
+import unittest
 from typing import Any
 from unittest import mock
 
@@ -13,7 +14,10 @@ from juggling import Juggling  # noqa: E402
 from node import Node  # noqa: E402
 
 LANGUAGES = pathlib.Path(__file__).resolve().parent / "languages"
+SANDBOX = LANGUAGES.parent / "sandbox"
 NOBODY = 65534
+
+needs_memory_limit = unittest.skipIf("ASAN_OPTIONS" in os.environ, "a sanitized build sets no memory limit")
 
 
 class UnprivilegedNode(Node):
@@ -41,22 +45,33 @@ class Sandboxed(Juggling):
         self.node = self.enterContext(node)
         self.signet, self.here = node.signet, node.directory
 
-    def deploy(self, program: Any) -> str:
+    def deploy(self, program: Any, *flags: str) -> str:
         """Returns the hash of the program."""
-        deployed = self.order("bot", "deploy", program)[-1]
+        deployed = self.order("bot", "deploy", program, *flags)[-1]
         self.bots = {"plain": bytes.fromhex(deployed["identity"])}
         return deployed["program"]
+
+    def deploy_evaluator(self, network: bool = False) -> None:
+        """Deploys languages/evaluator.py as a directory, so that its statements can import the modules of sandbox/."""
+        directory = self.here / "evaluator"
+        directory.mkdir()
+        for module in SANDBOX.glob("*.py"):
+            shutil.copy(module, directory)
+        options = f'"network": {network}, "turn_timeout_ms": 60_000, "attempts_max"'
+        (directory / "bot").write_text((LANGUAGES / "evaluator.py").read_text().replace('"attempts_max"', options))
+        (directory / "bot").chmod(0o755)
+        self.deploy(directory, *(["--allow-network"] if network else []))
 
     def answer(self, text: str) -> str:
         return self.person("plain")(text)[0]
 
-    def error_of(self, text: str) -> str:
+    def error_of(self, text: str, bot: str = "plain") -> str:
         """Sends a text whose turn fails, and returns the error of its dead letter."""
-        says = self.person("plain")
+        says = self.person(bot)
         says(text, answers=0)
 
         def errors() -> list[str]:
-            letters = self.order("bot", "dead-letters", "plain")[0]
+            letters = self.order("bot", "dead-letters", bot)[0]
             return [each["error"] for each in letters if each["user"] == says.who]
 
         return wait_for("the dead letter", errors, 60)[0]

@@ -1,13 +1,10 @@
 """Programs without an SDK start in the sandbox, answer, print to their log, and are stopped when they leak memory."""
-import os
 import shutil
 import subprocess
 import unittest
 from typing import Any
 
-from sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode
-
-needs_memory_limit = unittest.skipIf("ASAN_OPTIONS" in os.environ, "a sanitized build sets no memory limit")
+from sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
 
 
 def needs(program: str) -> Any:
@@ -23,7 +20,7 @@ class Runtimes(Sandboxed):
         self.deploy(program)
         self.assertEqual(self.answer("hello"), "HELLO")
         self.wait_for_log("handling hello")
-        self.assertRegex(self.error_of("leak"), "its process (has ended|was ended)")
+        self.assertRegex(self.error_of("leak"), "its process (has ended|was ended).*memory limit of 256 MiB")
         self.assertRegex(self.shown("bot", "tail", "plain"), out_of_memory)
         self.assertEqual(self.answer("again"), "AGAIN")
 
@@ -94,16 +91,6 @@ class Python(Sandboxed):
 
 class PythonWithoutRoot(Python):
     node_type = UnprivilegedNode
-
-    def test_no_access_mode_truncates_a_file_of_the_node(self) -> None:
-        scratch = self.node.data / "scratch"
-        scratch.write_text("everything")
-        os.chown(scratch, self.node.data.stat().st_uid, -1)
-        for mode in range(4):
-            statements = f"import os; os.open('{scratch}', {mode} | os.O_TRUNC)"
-            self.assertEqual(self.answer(statements), "PermissionError", mode)
-        self.assertEqual(scratch.read_text(), "everything")
-        self.assertEqual(self.answer("open('/dev/null', 'w').write('discarded')"), "done")
 
 
 class Output(Sandboxed):

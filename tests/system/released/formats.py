@@ -11,7 +11,7 @@ FORMAT_NUMBERS = {
     "backup in a bucket": ("storage/backup/bucket_manifest.cpp", r'"signet-bucket-(\d+)'),
     "blocks in a segment of a file in a bucket": ("storage/file_bucket/object_format.hpp", r"segment_blocks = (\d+)"),
     "erasure list": ("storage/backup/erasure_list.cpp", r'"signet-erasures-(\d+)'),
-    "bot directory": ("actors/bots/program_archive.hpp", r'"signet bot directory (\d+)'),
+    "bot directory": ("actors/bots/sandbox/program_archive.hpp", r'"signet bot directory (\d+)'),
     "seed file": ("messages/envelope/keys.cpp", r'"signet-seed-v(\d+) "'),
     "key file": ("messages/envelope/operator_key.cpp", r'"signet-key-v(\d+)'),
     "key lock": ("messages/envelope/operator_key.cpp", r'"signet-lock-v(\d+)"'),

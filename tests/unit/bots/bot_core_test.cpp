@@ -557,6 +557,23 @@ BOOST_AUTO_TEST_CASE(a_handler_whose_process_gets_no_core_has_more_time_but_not_
   BOOST_TEST(s.dead_letters().size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(the_start_of_a_process_takes_none_of_the_time_of_its_first_turn) {
+  bots::program_manifest says;
+  says.attempts_max = 1;
+  says.turn_timeout_ms = 500;
+  stage s{[](const turn_request&) -> turn_result { throw hangs{}; }, says};
+  s.start();
+  s.say(0, "hello");
+  for (int i = 0; i < 600; ++i) {
+    s.feed(bot_host_starved{s.hosts.begin()->first, 100, true});
+    s.advance(100);
+  }
+  s.advance(400);
+  BOOST_TEST(s.dead_letters().empty());
+  s.advance(200);
+  BOOST_TEST(s.dead_letters().size() == 1U);
+}
+
 BOOST_AUTO_TEST_CASE(a_program_that_cannot_start_is_tried_with_longer_and_longer_pauses) {
   stage s{echo};
   s.start();

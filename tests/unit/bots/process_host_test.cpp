@@ -24,12 +24,13 @@ struct ending {
 
 /// A process that runs this script, given one request.
 std::unique_ptr<bot_host> start(const std::filesystem::path& directory, const std::string& script, host_listener listener,
-                                std::chrono::milliseconds cpu_max = {}, bool braked = false) {
+                                std::chrono::milliseconds cpu_max = {}, bool braked = false,
+                                std::chrono::seconds start_limit = bot_start_limit) {
   const auto launcher = directory / "launcher";
   std::ofstream{launcher} << "#!/bin/sh\n" << script << "\n";
   std::filesystem::permissions(launcher, std::filesystem::perms::owner_all);
-  auto host = start_process_host({"test", {}, std::make_shared<const descriptor>(hold_program("test", {})), launcher.string(), {}, braked},
-                                 std::move(listener));
+  auto host = start_process_host({"test", {}, std::make_shared<const descriptor>(hold_program("test", {})), launcher.string(), {}, braked,
+                                  {}, false, start_limit}, std::move(listener));
   bots::turn_request request;
   request.id = 1;
   request.cause = bots::presence_changed{true};
@@ -38,7 +39,7 @@ std::unique_ptr<bot_host> start(const std::filesystem::path& directory, const st
 }
 
 /// How it ends.
-ending run(const std::string& script) {
+ending run(const std::string& script, std::chrono::seconds start_limit = bot_start_limit) {
   const signet::testing::scratch_directory scratch;
   std::promise<ending> end;
   auto ended = end.get_future();
@@ -46,7 +47,7 @@ ending run(const std::string& script) {
   const auto host = start(scratch.path(), script,
                           {[] {}, [](const bots::turn_result&, std::chrono::milliseconds) {},
                            [&](const std::string& why, bool has_begun) { end.set_value({why, has_begun, lines}); },
-                           [&](const std::string&) { ++lines; }, [](std::chrono::milliseconds) {}});
+                           [&](const std::string&) { ++lines; }, [](std::chrono::milliseconds) {}}, {}, false, start_limit);
   BOOST_REQUIRE((ended.wait_for(60s) == std::future_status::ready));
   return ended.get();
 }
@@ -81,9 +82,20 @@ BOOST_AUTO_TEST_CASE(a_process_that_ends_after_a_turn_has_not_died_of_the_next_o
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_process_that_does_not_read_within_the_start_limit_is_ended_and_no_turn_is_blamed) {
+  const auto hung = run("exec sleep 600", 1s);
+  BOOST_TEST(hung.why == "it did not read its first request within the start limit of 1 s");
+  BOOST_TEST(!hung.has_begun);
+}
+
+BOOST_AUTO_TEST_CASE(the_end_of_a_process_names_the_limit_that_its_log_points_to) {
+  const std::string complains = "read request; echo 'open: Too many open files' >&2; ";
+  BOOST_TEST(run(complains + "exit 1").why.starts_with("its process has ended with exit code 1; a bot has a limit of "));
+}
+
 BOOST_AUTO_TEST_CASE(a_flood_of_short_lines_is_not_a_flood_of_messages_to_the_runner) {
   const auto said = run("read request; seq 300000; sleep 60");
-  BOOST_TEST(said.why == "it floods its standard output with what is no result");
+  BOOST_TEST(said.why == "it exceeded the limit of 1 MiB of standard output between two results");
   BOOST_TEST(said.lines > 0U);
   BOOST_TEST(said.lines < 20'000U);
 }

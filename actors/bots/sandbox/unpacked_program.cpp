@@ -1,6 +1,6 @@
-#include "actors/bots/unpacked_program.hpp"
+#include "actors/bots/sandbox/unpacked_program.hpp"
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/bot_user.hpp"
 #include "messages/util/file_io.hpp"
 
 #include <algorithm>
@@ -126,13 +126,17 @@ result<std::unique_ptr<unpacked_program>> unpacked_program::unpack(const std::st
   if (!place)
     return fail(ec::disk_full, "none of TMPDIR, /dev/shm and /tmp has free space for the bot's directory");
 
+  const bool own_user = ::geteuid() == 0;
+  const auto user = own_user ? sandbox_user(bot) : ::geteuid();
+  if (!user)
+    return tl::make_unexpected(user.error());
+
   auto path = (*place / unpacked_prefix).string().append(unpacked_suffix);
   if (::mkdtemp(path.data()) == nullptr)
     return io_failure("creating " + path);
   auto copy = std::make_unique<unpacked_program>(path, lock_own_directory(path));
   const auto& root = copy->directory();
-  const bool own_user = ::geteuid() == 0;
-  if (!root || (own_user && ::fchown(root.get(), 0, sandbox_user(bot)) != 0) ||
+  if (!root || (own_user && ::fchown(root.get(), 0, *user) != 0) ||
       ::fchmod(root.get(), S_ISVTX | (own_user ? 0750 : 0700)) != 0)
     return io_failure("preparing " + path);
   for (const auto& [name, entry] : *entries)

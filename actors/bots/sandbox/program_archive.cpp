@@ -1,4 +1,4 @@
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -6,7 +6,7 @@
 // The owner holds a lock on the directory. A copy without a lock was left by a process that was killed, and the next
 // unpacking in the same place removes it.
 
-#include "actors/bots/program_archive.hpp"
+#include "actors/bots/sandbox/program_archive.hpp"
 #include "messages/util/descriptor.hpp"
 
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "actors/bots/language_runtimes.hpp"
+#include "actors/bots/sandbox/language_runtimes.hpp"
 
 #include <algorithm>
 #include <glob.h>
@@ -47,6 +47,8 @@ std::vector<std::string> runtime_variables(std::uint64_t memory_mib, const std::
       "NODE_OPTIONS=" + node_options(memory_mib, directory.empty()),
       "GOMEMLIMIT=" + std::to_string(memory_mib / 2) + "MiB",
       "JAVA_TOOL_OPTIONS=-XX:MaxRAM=" + std::to_string(memory_mib) + "m -XX:MaxRAMPercentage=50 -XX:-UsePerfData",
+      // OpenBLAS, which numpy uses, allocates up to 128 MiB for each core, and retries for ever if that fails.
+      "OPENBLAS_NUM_THREADS=" + std::to_string(std::max<std::uint64_t>(memory_mib / 256, 1)),
   };
   if (!directory.empty())
     out.push_back("PYTHONPATH=" + directory + "/vendor");
