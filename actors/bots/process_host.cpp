@@ -3,7 +3,7 @@
 #include "actors/bots/cpu_brake.hpp"
 #include "actors/bots/host.hpp"
 #include "actors/bots/line_buffer.hpp"
-#include "actors/bots/process_memory.hpp"
+#include "actors/bots/process_limits.hpp"
 #include "actors/bots/process_state.hpp"
 #include "actors/bots/row_server.hpp"
 #include "actors/bots/sandbox.hpp"
@@ -28,6 +28,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <spawn.h>
+#include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
@@ -114,7 +115,7 @@ public:
     }
     wake();
   }
-  bool is_loading() const override { return is_loading_; }
+  bool is_loading() const override { return is_loading_ || is_starting_; }
 
 private:
   struct turn {
@@ -139,6 +140,7 @@ private:
       requests_taken_ = 0;
       results_ = {};
       start_timer_.reset();
+      limit_reported_.clear();
       wake();
       why = run_process();
     }
@@ -262,7 +264,7 @@ private:
       }
       if (now >= memory_again) {
         memory_again = now + memory_period;
-        if (auto limit = find_exceeded_limit(); !limit.empty()) {
+        if (auto limit = find_exceeded_limit(child_, program_.manifest.memory_mib); !limit.empty()) {
           has_begun_ = has_read_ && !open_.empty();
           return "its process exceeded the " + limit;
         }
@@ -278,10 +280,14 @@ private:
       }
       if (!has_read_ && start_timer_ && start_timer_->has_expired()) {
         has_begun_ = false;
-        return "it did not read its first request within the start limit of " + std::to_string(program_.start_limit.count()) + " s";
+        auto why = "it did not read its first request within the start limit of " + std::to_string(program_.start_limit.count()) + " s";
+        spdlog::warn("bot_not_started bot={} reason=\"{}\"", program_.name, why);
+        say("(the node ends this process, because " + why + ")");  // no turn fails, so nothing else would report it
+        return why;
       }
       if (is_loading_ && was_ready_)
         is_loading_ = !has_read_ && !is_process_idle(child_) && cpu_time_of(child_) < loading_cpu_max;
+      is_starting_ = start_timer_ && !has_read_;
       if (is_overdrawn())
         listener_.overdrawn();
       const bool listens = said_.get() >= 0 && said_ahead_ < said_bytes_per_period;
@@ -326,26 +332,6 @@ private:
       (listener_.starting ? listener_.starting : listener_.starved)(start_timer_->advance(std::chrono::steady_clock::now(), starved));
     else if (starved > std::chrono::milliseconds{})
       listener_.starved(starved);
-  }
-
-  /// The limits that the kernel does not enforce in every case. Empty: none is exceeded.
-  std::string find_exceeded_limit() const {
-    if (exceeds_memory())
-      return "memory limit of " + std::to_string(program_.manifest.memory_mib) + " MiB";
-    if (count_threads(child_) > bot_threads_max)
-      return "limit of " + std::to_string(bot_threads_max) + " threads";
-    return {};
-  }
-
-  /// For memory that the kernel's limit does not count, such as shared or write-protected pages. The margin leaves an ordinary
-  /// leak to the kernel, which fails the allocation in the turn that makes it.
-  bool exceeds_memory() const {
-#ifdef __SANITIZE_ADDRESS__
-    return false;
-#else
-    const auto limit = std::uint64_t{program_.manifest.memory_mib} << 20;
-    return memory_bytes_of(child_) > limit + limit / 4;
-#endif
   }
 
   bool is_overdrawn() const {
@@ -468,8 +454,8 @@ private:
       result.error = why.what();
       result.outside = bots::find_outside_calls(line, found->second.request);
     }
-    if (const auto limit = explain_limit(result.error.value_or(""), program_.manifest.memory_mib); !limit.empty())
-      *result.error += "; " + limit;
+    if (result.error)
+      check_for_exhaustion(*result.error);
     limit_reported_.clear();
     babble_ = 0;
     is_loading_ = false;
@@ -478,6 +464,16 @@ private:
     open_.erase(found);
     const auto by_it = used_at_results_ - std::exchange(used_before_, used_at_results_);
     listener_.turn_ended(std::move(result), is_first ? std::chrono::milliseconds{} : std::chrono::ceil<std::chrono::milliseconds>(by_it));
+  }
+
+  /// A process that has leaked its descriptors, memory or threads would fail the turns of everybody else, too.
+  void check_for_exhaustion(std::string& error) {
+    const auto limit = explain_failed_turn(child_, error, program_.manifest.memory_mib);
+    if (limit.empty())
+      return;
+    error += "; " + limit;
+    if (!std::exchange(is_outdated_, true))
+      say("(the node replaces this process, because it has reached a limit)");
   }
 
   /// Standard output carries results too, so it cannot be made to wait as standard error does.
@@ -528,6 +524,7 @@ private:
   std::deque<turn> requests_;
   bool stopping_ = false;
   std::atomic<bool> is_loading_{true};
+  std::atomic<bool> is_starting_{false};  ///< it has left its first request unread
 
   // of the thread
   descriptor channel_, said_;
@@ -543,7 +540,7 @@ private:
   std::optional<start_timer> start_timer_;  ///< none before the first request
   std::string limit_reported_;      ///< what explain_limit() has found in the log since the last result
   std::string name_files_;
-  bool is_outdated_ = false;        ///< it can look up no names any more: further requests are for a new process
+  bool is_outdated_ = false;        ///< it has reached a limit, or can look up no names any more: further requests are for a new process
   std::map<std::uint64_t, turn> open_;
   std::chrono::nanoseconds used_before_{};  ///< CPU time, when the oldest turn began
   std::chrono::nanoseconds used_at_results_{};  ///< the same when results were last received

@@ -3,7 +3,6 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
-#include <sys/stat.h>
 
 namespace signet {
 namespace {
@@ -25,13 +24,6 @@ bool is_process_idle(pid_t process) {
     if (!is_thread_sleeping(thread->path()))
       return false;
   return !gone;
-}
-
-std::uint64_t count_threads(pid_t process) {
-  // As for any directory, the link count is two more than the number of subdirectories.
-  struct stat about {};
-  const bool exists = ::stat(("/proc/" + std::to_string(process) + "/task").c_str(), &about) == 0;
-  return exists && about.st_nlink > 2 ? about.st_nlink - 2 : 0;
 }
 
 } // namespace signet

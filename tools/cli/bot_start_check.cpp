@@ -1,5 +1,7 @@
 #include "tools/cli/bot_start_check.hpp"
 
+#include "actors/bots/sandbox/limits.hpp"
+
 #include <chrono>
 #include <iostream>
 #include <thread>
@@ -36,7 +38,7 @@ bool has_process_failed(const admin::bots::description& bot) {
 
 start_check check_start(const bot_flags& flags, std::uint64_t release) {
   constexpr std::chrono::milliseconds interval{100};
-  constexpr int polls_max = 400; // a busy node needs more than a few seconds to unpack and start a large program
+  constexpr int polls_max = (bot_start_limit + std::chrono::seconds{10}) / interval; // it also has to be unpacked
   constexpr int polls_without_report_max = 50;
   constexpr int polls_before_failure = 5;
   // A program that ends at once is ready for a moment at every start. A copy shows that moment until it is replaced.

@@ -12,7 +12,7 @@ struct start_check {
   int exit_code() const { return trouble.empty() ? exit_good : exit_refused; }
 };
 
-/// Waits up to about 40 seconds.
+/// Waits up to about 70 seconds.
 start_check check_start(const bot_flags& flags, std::uint64_t release);
 /// Prints nothing if the release has started.
 void print_start_problem(const bot_flags& flags, const start_check& check);

@@ -50,6 +50,17 @@ void allow_path(const descriptor& ruleset, const std::string& path, std::uint64_
     give_up(path, errno);
 }
 
+/// Runtimes read their own memory use there. A rule is bound to an inode, and procfs makes a new one whenever the
+/// kernel has dropped a file from its cache, so the program inherits a descriptor that keeps each file in the cache.
+void allow_own_statistics(const descriptor& ruleset) {
+  constexpr int first_unreserved_fd = 16; // above those that the launcher assigns
+  for (const char* path : {"/proc/self/stat", "/proc/self/statm"}) {
+    const descriptor file{::open(path, O_PATH | O_CLOEXEC)};
+    if (file && ::fcntl(file.get(), F_DUPFD, first_unreserved_fd) >= 0)
+      allow_path(ruleset, path, LANDLOCK_ACCESS_FS_READ_FILE);
+  }
+}
+
 void allow_paths(const descriptor& ruleset, const file_grants& grants) {
   constexpr std::uint64_t read_file = LANDLOCK_ACCESS_FS_READ_FILE;
   constexpr std::uint64_t read_directory = read_file | LANDLOCK_ACCESS_FS_READ_DIR;
@@ -86,6 +97,7 @@ bool restrict_files(const file_grants& grants) {
   if (!ruleset)
     give_up("Landlock", errno);
   allow_paths(ruleset, grants);
+  allow_own_statistics(ruleset);
   if (::syscall(SYS_landlock_restrict_self, ruleset.get(), 0) != 0)
     give_up("Landlock", errno);
   return true;

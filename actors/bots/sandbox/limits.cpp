@@ -22,13 +22,17 @@ std::uint64_t bot_open_files_limit() {
   return std::min<std::uint64_t>(bot_open_files_max, own.rlim_max);
 }
 
+std::string explain_open_files_limit() {
+  return "a bot has a limit of " + std::to_string(bot_open_files_limit()) + " open files and sockets";
+}
+
 std::string explain_limit(std::string_view text, std::uint32_t memory_mib) {
   const auto reports = [&](const auto& failures) {
     return std::ranges::any_of(failures, [&](std::string_view each) { return text.find(each) != text.npos; });
   };
   const auto memory = [&] { return "memory limit of " + std::to_string(memory_mib) + " MiB (memory_mib)"; };
   if (reports(open_file_failures))
-    return "a bot has a limit of " + std::to_string(bot_open_files_limit()) + " open files and sockets";
+    return explain_open_files_limit();
   if (reports(thread_failures))
     return "a bot has a limit of " + std::to_string(bot_threads_max) + " threads, and their stacks count towards its " +
            memory();

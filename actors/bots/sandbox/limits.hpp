@@ -19,9 +19,10 @@ inline constexpr std::chrono::seconds bot_start_limit{60};
 /// bot_open_files_max, or less if this process itself may not open as many.
 std::uint64_t bot_open_files_limit();
 
+std::string explain_open_files_limit();
 /// The kernel reports an exceeded limit only to the program, as an errno. If `text`, an error or a log line of the
-/// program, reads like such a failure, this returns a clause that names the limit. Otherwise it is empty. The clause is
-/// advice for a person, and no decision depends on it.
+/// program, reads like such a failure, this returns a clause that names the limit. Otherwise it is empty. Programs have
+/// no other way to say this, so the result can be wrong, and must not decide the outcome of a turn.
 std::string explain_limit(std::string_view text, std::uint32_t memory_mib);
 
 } // namespace signet

@@ -46,8 +46,8 @@ def _advice_for(why: BaseException) -> str:
         return ": " + NO_ASYNCIO
     if type(why) is TypeError and re.search("can't be (used in 'await' expression|awaited)$", str(why)):
         return ": " + NOT_AWAITABLE
-    # From these two, the node can tell which limit of the sandbox the handler has reached.
-    if isinstance(why, OSError) and why.errno in (errno.EMFILE, errno.ENOMEM):
+    # These point to a rule or a limit of the sandbox, and the node recognises the limits.
+    if isinstance(why, OSError) and why.errno in (errno.EMFILE, errno.ENOMEM, errno.ENOSYS):
         return ": " + os.strerror(why.errno)
     if type(why) is RuntimeError and str(why) == "can't start new thread":
         return ": can't start new thread"

@@ -20,12 +20,21 @@ export class CallFailed extends Error {
   }
 }
 
-/** From these codes, the node can tell which limit of the sandbox a handler has reached. */
-const LIMIT_CODES: unknown[] = ['EMFILE', 'ENOMEM', 'ERR_WORKER_INIT_FAILED']
+/** These codes point to a rule or a limit of the sandbox, or to a file that was not deployed. */
+const SANDBOX_CODES: unknown[] = [
+  'EACCES',
+  'EPERM',
+  'ENOSYS',
+  'EMFILE',
+  'ENOMEM',
+  'ERR_WORKER_INIT_FAILED',
+  'ERR_MODULE_NOT_FOUND',
+  'MODULE_NOT_FOUND'
+]
 
 function describeType(error: Error): string {
   const { code } = error as { code?: unknown }
-  if (LIMIT_CODES.includes(code)) return `${error.constructor.name}: ${String(code)}`
+  if (SANDBOX_CODES.includes(code)) return `${error.constructor.name}: ${String(code)}`
   if (error instanceof RangeError && error.message === 'Array buffer allocation failed') return String(error)
   return error.constructor.name
 }

@@ -80,7 +80,7 @@ add_test(NAME typescript_build COMMAND "${typescript_tests}" build)
 set_tests_properties(typescript_build PROPERTIES FIXTURES_SETUP typescript_build TIMEOUT 240)
 add_test(NAME typescript COMMAND "${typescript_tests}" unit)
 signet_deployed_bot_test(new_project 600)
-set_tests_properties(typescript system_bot_new_project PROPERTIES FIXTURES_REQUIRED typescript_build)
+set_tests_properties(typescript system_bot_new_project system_bot_sandbox_limits PROPERTIES FIXTURES_REQUIRED typescript_build)
 # A slice of tests/system/bots/run --cycles 200.
 add_test(NAME system_bot_kill COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 10)
 add_test(NAME system_bot_clinic COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/run" --cycles 4 --clinic)

@@ -150,6 +150,12 @@ class Placement(Operating):
         for stops_leader in (False, True):
             self.assertTrue(any(self.runs_during_stop(stops_leader) == 1 for _ in range(3)), "the turn has run twice")
 
+    def test_a_slow_start_counts_against_no_turn_on_any_node(self) -> None:
+        slow = 'Bot("mill", turn_timeout_ms=2_000)\nif "--describe" not in sys.argv: time.sleep(6)'
+        (self.here / "mill.py").write_text(PROGRAM.replace('Bot("mill")', slow))
+        self.order("bot", "deploy", self.here / "mill.py")
+        self.work_everywhere()
+
     def test_a_follower_reports_a_release_that_does_not_start(self) -> None:
         leader, self.node = self.node, next(each for each in self.cluster.members if each is not self.node)
         self.wait_for_hosts(*self.cluster.members)

@@ -3,11 +3,13 @@ import glob
 import os
 import pathlib
 import resource
+import shutil
 import unittest
 from unittest import mock
 
 from sandboxed import SANDBOX, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
 
+TYPESCRIPT = pathlib.Path(__file__).resolve().parents[3] / "bots/typescript"
 OPEN_FILES = min(4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
 OPEN_FILES_LIMIT = f"a bot has a limit of {OPEN_FILES} open files and sockets"
 THREADS_LIMIT = "limit of 1024 threads"
@@ -21,6 +23,12 @@ def use(c):
     if what == "files":
         files = [open("/dev/null", "rb", 0) for _ in range(int(count))]
         c.reply(str(len(files)))
+    elif what == "leak":
+        try:
+            for _ in range(int(count)):
+                os.open("/dev/null", os.O_RDONLY)
+        except OSError:
+            raise signet_bot.Error("a library has failed") from None
     elif what == "memory":
         c.reply(str(len(bytearray(int(count) << 20)) >> 20))
     elif what == "user":
@@ -38,12 +46,24 @@ def use(c):
 
 bot.run()
 """
+LEAKY = """
+import { writeFileSync } from 'node:fs'
+import { Bot } from './sdk/index.js'
+const bot = new Bot('plain', { attempts: 1, timeout: 120_000 })
+const kept = []
+bot.on('text', (c) => {
+  if (c.text === 'write') writeFileSync('notes.txt', '')
+  for (let count = Number(c.text); count > 0; count--) kept.push(Buffer.alloc(30e6))
+  c.reply(`${kept.length} buffers, ${process.memoryUsage().rss > 0}`)
+})
+await bot.run()
+"""
 SLOW_START = """
 import sys, time, signet_bot
-bot = signet_bot.Bot("plain", attempts_max=1, turn_timeout_ms=100)
+bot = signet_bot.Bot("plain", attempts_max=1, turn_timeout_ms=2_000)
 bot.on("text")(lambda c: c.reply("started"))
 if "--describe" not in sys.argv:
-    time.sleep(3)  # longer than the timeout, also with the allowance for a busy machine
+    time.sleep(4)
 bot.run()
 """
 
@@ -66,6 +86,23 @@ class Limits(Limited):
         self.deploy(self.write("greedy.py", GREEDY))
         self.assertEqual(self.answer("files 1000"), "1000")
         self.assertEqual(self.error_of("files 5000"), f"OSError: Too many open files; {OPEN_FILES_LIMIT}")
+
+    def test_a_process_that_has_leaked_its_descriptors_is_replaced(self):
+        self.deploy(self.write("greedy.py", GREEDY))
+        self.assertEqual(self.error_of("leak 5000"), f"a library has failed; {OPEN_FILES_LIMIT}")
+        self.assertEqual(self.answer("files 1000"), "1000")
+        self.wait_for_log("the node replaces this process")
+
+    @needs_memory_limit
+    def test_a_typescript_bot_can_measure_its_memory_and_recovers_from_a_leak(self):
+        shutil.copytree(TYPESCRIPT / "dist/src", self.here / "leaky/sdk")
+        self.write("leaky/main.js", LEAKY)
+        self.write("leaky/package.json", '{"type": "module", "main": "main.js"}')
+        self.deploy("leaky")
+        self.assertEqual(self.answer("1"), "1 buffers, true")
+        self.assertIn("memory limit of 256 MiB", self.error_of("100"))
+        self.assertEqual(self.answer("1"), "1 buffers, true")
+        self.assertEqual(self.error_of("write"), "Error: EACCES")
 
     @needs_memory_limit
     def test_memory(self):

@@ -564,6 +564,7 @@ BOOST_AUTO_TEST_CASE(the_start_of_a_process_takes_none_of_the_time_of_its_first_
   stage s{[](const turn_request&) -> turn_result { throw hangs{}; }, says};
   s.start();
   s.say(0, "hello");
+  s.settle();
   for (int i = 0; i < 600; ++i) {
     s.feed(bot_host_starved{s.hosts.begin()->first, 100, true});
     s.advance(100);

@@ -86,6 +86,7 @@ BOOST_AUTO_TEST_CASE(a_process_that_does_not_read_within_the_start_limit_is_ende
   const auto hung = run("exec sleep 600", 1s);
   BOOST_TEST(hung.why == "it did not read its first request within the start limit of 1 s");
   BOOST_TEST(!hung.has_begun);
+  BOOST_TEST(hung.lines == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(the_end_of_a_process_names_the_limit_that_its_log_points_to) {
