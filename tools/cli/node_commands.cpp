@@ -12,6 +12,7 @@
 #include "storage/setup/logging.hpp"
 #include "storage/setup/settings.hpp"
 #include "storage/setup/settings_advice.hpp"
+#include "tools/cli/build_kind.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/gateway_commands.hpp"
@@ -92,6 +93,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     tell_each_refusal();
   for (const auto& each : settings_warnings(settings))
     spdlog::warn("setting_doubtful what=\"{}\"", each);
+  if (const auto flaw = production_flaw(); !dev && !flaw.empty())
+    spdlog::warn("build_not_for_production what=\"this program {}; for production, use tools/build or the Debian package\"", flaw);
   bool stopped = false;
   auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
   if (stopped)

@@ -70,7 +70,7 @@ class Deployed(unittest.TestCase):
         with tempfile.TemporaryDirectory() as work:
             subprocess.run(["cmake", "--install", build, "--component", "sdk", "--prefix", work + "/installed"],
                            check=True, capture_output=True)
-            for before, now in (('$(dirname "$(tools/build)")', work + "/installed/bin"), ("/tmp/three", work + "/three"),
+            for before, now in (('$(dirname "$(tools/build demo)")', work + "/installed/bin"), ("/tmp/three", work + "/three"),
                                 ("tools/cluster", str(ROOT / "tools/cluster"))):
                 self.assertIn(before, commands)
                 commands = commands.replace(before, now)

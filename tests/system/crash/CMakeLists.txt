@@ -16,11 +16,6 @@ add_executable(crash_model_test model_test.cpp trace.cpp disk_model.cpp)
 target_link_libraries(crash_model_test PRIVATE signet_test_main signet_flags)
 add_test(NAME crash_model COMMAND crash_model_test)
 
-# What operators run holds none of the known bugs.
-if(NOT SIGNET_TEST_HOOKS)
-  add_test(NAME no_hooks_in_release
-    COMMAND sh -c "! grep -aqE 'SIGNET_BUG|ACK_EARLY|APPLIED_SPLIT|COMMIT_BLIND' '$<TARGET_FILE:signet>'")
-endif()
 if(NOT SIGNET_SANITIZE)
   add_test(NAME failing_disk COMMAND "${PROJECT_SOURCE_DIR}/tests/system/syscalls/run" --build "${CMAKE_BINARY_DIR}" --max 50)
   set_tests_properties(failing_disk PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS system)

@@ -34,7 +34,7 @@ class Packages(unittest.TestCase):
 
     @classmethod
     def build(cls, into):
-        env = {**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
+        env = {**os.environ, "DEB_BUILD_OPTIONS": "noautodbgsym", "DPKG_DEB_COMPRESSOR_LEVEL": "0", "SIGNET_PACKAGE_FOR_TESTS": "1"}
         printed = run(SOURCE / "tools/package", cls.work / into, env=env).split()
         return {pathlib.Path(each).name.partition("_")[0]: pathlib.Path(each) for each in printed}
 

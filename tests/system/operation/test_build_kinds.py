@@ -1,0 +1,32 @@
+"""A program with test hooks says that it is not for production, and cannot be packaged by mistake."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from cluster import Cluster  # noqa: E402
+from commands import binary  # noqa: E402
+from node import SOURCE, Node  # noqa: E402
+
+
+class WithTestHooks(unittest.TestCase):
+    def test_a_node_from_a_configuration_file_warns_and_a_development_node_does_not(self):
+        with Cluster("a") as cluster:
+            self.assertRegex(cluster.leader().words(), "build_not_for_production.*contains test hooks")
+        with Node() as node:
+            self.assertNotIn("build_not_for_production", node.words())
+
+    def test_it_is_not_packaged(self):
+        with tempfile.TemporaryDirectory() as into:
+            environment = {**os.environ, "SIGNET_BUILD": os.path.dirname(binary())}
+            done = subprocess.run([SOURCE / "tools/package", into], env=environment, capture_output=True, text=True)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("contains test hooks", done.stderr)
+            self.assertEqual(os.listdir(into), [])
+
+
+if __name__ == "__main__":
+    unittest.main()
