@@ -1,5 +1,8 @@
 #include "messages/errors.hpp"
 
+#include <cerrno>
+#include <system_error>
+
 namespace signet {
 namespace {
 struct row {
@@ -51,6 +54,11 @@ row about(ec code) {
 
 std::string_view describe(ec code) { return about(code).sentence; }
 std::string_view name(ec code) { return about(code).name; }
+
+tl::unexpected<error> fail_with_errno(const std::string& doing, int number) {
+  return fail(ec::io, doing + ": " + std::generic_category().message(number),
+              number == ENOSPC || number == EDQUOT ? error_cause::no_space : error_cause::unspecified);
+}
 
 std::string render(const error& what) {
   std::string out{describe(what.code)};

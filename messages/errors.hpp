@@ -65,10 +65,24 @@ std::string_view describe(ec code);
 /// The identifier, as it stands above: for JSON and logs.
 std::string_view name(ec code);
 
+/// What a caller may need to know beyond the code. It is not public, and does not leave the process.
+enum class error_cause : std::uint8_t {
+  unspecified,
+  maybe_written,     ///< the batch was refused this time, but an earlier attempt may be in the log
+  takes_no_entries,  ///< with disk_full: this node accepts nothing, not even from the reserve
+  login_denied,      ///< with not_authorized: the node has checked the proof and rejected it, so a retry would fail too
+  no_space,          ///< with io: a local disk is full
+  mqtt_listener,     ///< the address in listen.mqtt cannot be used
+  ws_listener,       ///< the address in listen.ws cannot be used
+  explained,         ///< the context says what failed, so the general sentence of the code would add nothing
+};
+
 /// A code and what it was about: numbers, names, the next command to type. Never a secret, never message content.
+/// The context is for people. A decision uses the code and the cause, which stay the same when context is added.
 struct error {
   ec code = ec::internal;
   std::string context;
+  error_cause cause = error_cause::unspecified;
   bool operator==(const error&) const = default;
 };
 /// "sentence: context"
@@ -79,8 +93,18 @@ using result = tl::expected<T, error>;
 /// Success, or why not.
 using status = result<void>;
 
-inline tl::unexpected<error> fail(ec code, std::string context = {}) {
-  return tl::make_unexpected(error{code, std::move(context)});
+inline tl::unexpected<error> fail(ec code, std::string context = {}, error_cause cause = error_cause::unspecified) {
+  return tl::make_unexpected(error{code, std::move(context), cause});
 }
+/// The same failure with another context.
+inline tl::unexpected<error> fail(const error& original, std::string context) {
+  return fail(original.code, std::move(context), original.cause);
+}
+/// For a context that is a complete statement, such as "cannot read photo.jpg: no such file".
+inline tl::unexpected<error> fail_explained(ec code, std::string context) {
+  return fail(code, std::move(context), error_cause::explained);
+}
+/// A failed system call, with the code io: "`doing`: the text of the errno value".
+tl::unexpected<error> fail_with_errno(const std::string& doing, int number);
 
 } // namespace signet

@@ -47,8 +47,10 @@ struct propose_entry {
   std::shared_ptr<const verified_batch> verified{};
 };
 
-/// Context of disk_full at a node that hears of nothing new any more, not even of a revoked key.
-inline constexpr std::string_view left_behind = "this node takes no entries; the others go on";
+/// After an entry was refused with this error: whether it could still be written into the reserved space.
+inline bool may_use_reserve(const error& refusal) { return refusal.code == ec::disk_full && refusal.cause != error_cause::takes_no_entries; }
+/// After a batch was answered with this error: whether an earlier attempt to send its messages may be in the log.
+inline bool may_have_been_written(const error& refusal) { return refusal.cause == error_cause::maybe_written; }
 
 /// LINKS → REPLICA: another node says this. The credit goes back when the frame is processed.
 struct peer_frame_arrived {

@@ -79,8 +79,7 @@ result<admin::retention::change> propose_retention_change(const running_node& at
   if (answer->code == ec::not_authorized)
     return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
   if (answer->code == ec::unknown_identity)
-    return fail(answer->code,
-                "cannot erase this identity, because it is not published here; signet member list shows the members");
+    return fail(answer->code, "it is not published here, so nothing was erased; signet member list shows the members");
   if (answer->code != ec::ok)
     return fail(answer->code, "nothing was erased; signet member list shows the members");
   const auto erased = storage::get<storage::table::erased>(at.store.read(), {what.who});

@@ -115,7 +115,7 @@ void bot_core::begin_working() {
 void bot_core::displace(const std::string& why) {
   queue_.forget();
   scene_.counts.last_failure = why;
-  scene_.counts.last_cause = "the log refused an entry";
+  scene_.record_other_cause("the log refused an entry");
   phase_ = phase::displaced;
   try_at_ = scene_.after(scene_.rules.in_doubt, ++displaced_);
 }

@@ -364,7 +364,7 @@ void bot_hosts::forgive() {
   longest_turn_ms_ = longest_cpu_ms_ = 0;
   turn_ms_.clear();
   scene_.counts.last_failure.clear();
-  scene_.counts.last_cause.clear();
+  scene_.record_other_cause({});
 }
 
 void bot_hosts::show(bot_picture& out) const {

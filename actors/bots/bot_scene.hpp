@@ -48,6 +48,7 @@ struct bot_picture {
                 hosts_lost = 0;               ///< since it started
   std::string last_failure;                   ///< may hold what the program says, and with it what users wrote
   std::string last_cause;                     ///< the same in words of this node alone
+  bool process_failed = false;                ///< the last failure was one of the current release's process
   std::map<std::string, std::size_t> outages; ///< outside call → conversations that wait for it
   std::string restless;                       ///< a conversation that keeps itself busy; empty: none
   bool is_idle = true;                        ///< every turn that has begun is durable
@@ -74,10 +75,16 @@ struct bot_scene {
   bots::program_manifest program_of(log_index release) {
     return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);
   }
-  /// `bot deploy` takes equal texts in `last_failure` and `last_cause` for a failure of the current release's process.
+  /// The `bot deploy` of release 0.3.0 infers `process_failed` from equal texts in `last_failure` and `last_cause`.
   void record_failure(log_index release, const std::string& why) {
-    counts.last_failure = why;
-    counts.last_cause = release == standing.row.release ? why : "an earlier release failed";
+    counts.last_failure = counts.last_cause = why;
+    counts.process_failed = true;
+    if (release != standing.row.release)
+      record_other_cause("an earlier release failed");
+  }
+  void record_other_cause(std::string cause) {
+    counts.last_cause = std::move(cause);
+    counts.process_failed = false;
   }
   /// When to try again what has failed so often.
   steady_ms after(const supervision::backoff_rule& rule, std::uint64_t failures) {

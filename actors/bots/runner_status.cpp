@@ -31,7 +31,8 @@ admin::runner_details details_of(const bot_picture& picture, const permalink& bo
           .in_doubt = picture.in_doubt,
           .outages = {picture.outages.begin(), picture.outages.end()},
           .restless = picture.restless,
-          .last_failure = picture.last_failure};
+          .last_failure = picture.last_failure,
+          .process_failed = picture.process_failed};
 }
 
 } // namespace

@@ -104,7 +104,7 @@ void turn_requests::fail(waiting_turn turn) {
     turn.rule.attempts = 1;
   turn.rule.outage = turn.failed->outage;
   queue_.fail_turn(std::move(turn.what), turn.failed->text, {}, turn.rule);
-  scene_.counts.last_cause = "a request failed";
+  scene_.record_other_cause("a request failed");
 }
 
 void turn_requests::forget() {

@@ -158,7 +158,7 @@ void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result
   if (!result.error)
     return;
   queue_.fail_turn(std::move(what), *result.error, result.trace, result.rule);
-  scene_.counts.last_cause = "a handler failed";
+  scene_.record_other_cause("a handler failed");
 }
 
 /// Takes `what` and `result`, unless it returns why the attempt has failed.

@@ -81,7 +81,9 @@ tl::unexpected<error> cannot_listen(const listen_at& at, const boost::system::er
     text += "no interface of this machine has that address; `ip address` lists them, 127.0.0.1 is always available";
   else
     text += "check " + std::string{key};
-  return fail(ec::io, text);
+  const std::string_view setting{key};
+  return fail(ec::io, text, setting == "listen.mqtt" ? error_cause::mqtt_listener
+                            : setting == "listen.ws" ? error_cause::ws_listener : error_cause::unspecified);
 }
 
 } // namespace

@@ -158,7 +158,7 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
         const auto txn = services_.store->read();
         applied_lanes lanes(txn);
         if (gate_->may_stand(ticket, signer, proven->messages(), judged, lanes))
-          problem.context = sent_before;
+          problem = {problem.code, "an earlier sending of these messages may have been written", error_cause::maybe_written};
         promise.deliver(to_caf(problem));
       });
   return promise;

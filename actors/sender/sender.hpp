@@ -17,9 +17,6 @@
 
 namespace signet {
 
-/// Context of an error that a batch is answered with, if some of its messages were proposed before and may stand.
-inline constexpr std::string_view sent_before = "an earlier sending of these messages may have been written";
-
 /// What became of messages and batches on this node, for metrics: by outcome, and refused as a whole by error. Any thread.
 struct sender_counts {
   std::array<std::atomic<std::uint64_t>, static_cast<std::size_t>(outcome_code_max) + 1> messages{};

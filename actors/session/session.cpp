@@ -285,7 +285,7 @@ void session_state::propose(propose_entry what, Answer answer) {
     .then([=](const entry_result& applied) { answer(entry_outcome{ec::ok, applied}); },
           [=](const caf::error& why) {
             const auto problem = from_caf(why);
-            answer(entry_outcome{problem.code, {}, problem.code == ec::disk_full && problem.context != left_behind});
+            answer(entry_outcome{problem.code, {}, may_use_reserve(problem)});
           });
 }
 
@@ -376,7 +376,7 @@ void session_state::act(out::submit& what) {
     .then([=, this](const batch_answer& answer) { answered({slot, attempt, ec::ok, answer}); },
           [=, this](const caf::error& why) {
             const auto problem = from_caf(why);
-            answered({slot, attempt, problem.code, {}, problem.context == sent_before});
+            answered({slot, attempt, problem.code, {}, may_have_been_written(problem)});
           });
 }
 

@@ -134,12 +134,13 @@ void guard(caf::scheduled_actor* self) {
 namespace signet {
 
 caf::error to_caf(const error& what) {
-  return caf::make_error(caf::sec::runtime_error, static_cast<std::uint8_t>(what.code), what.context);
+  return caf::make_error(caf::sec::runtime_error, static_cast<std::uint8_t>(what.code), what.context, static_cast<std::uint8_t>(what.cause));
 }
 
 error from_caf(const caf::error& what) {
-  if (what == caf::sec::runtime_error && what.context().match_elements<std::uint8_t, std::string>())
-    return {static_cast<ec>(what.context().get_as<std::uint8_t>(0)), what.context().get_as<std::string>(1)};
+  if (what == caf::sec::runtime_error && what.context().match_elements<std::uint8_t, std::string, std::uint8_t>())
+    return {static_cast<ec>(what.context().get_as<std::uint8_t>(0)), what.context().get_as<std::string>(1),
+            static_cast<error_cause>(what.context().get_as<std::uint8_t>(2))};
   return {ec::unknown_outcome, supervision::describe(what)};
 }
 

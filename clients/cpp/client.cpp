@@ -58,7 +58,7 @@ bool is_transient(ec code) {
 }
 
 bool is_login_denied(const error& problem) {
-  return problem.code == ec::not_authorized && problem.context.starts_with(mqtt::name(mqtt::reason_code::not_authorized));
+  return problem.code == ec::not_authorized && problem.cause == error_cause::login_denied;
 }
 
 client::client(client_options options)
@@ -206,7 +206,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     if (said.code == mqtt::reason_code::use_another_server)
       return fail(ec::not_authorized, "the node at " + options.url + " has no quorum (use_another_server); use another node, or retry when a "
                                       "majority of the nodes is running and connected");
-    return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name);
+    return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name,
+                said.code == mqtt::reason_code::not_authorized ? error_cause::login_denied : error_cause::unspecified);
   };
   auto first = me.await(is_login, "challenge");
   if (!first)
@@ -302,7 +303,8 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   // A restored cluster would accept the replaced key again.
   if (options.needs_newest_keys)
     if (const auto saved = where.load(who.name); saved && saved->newest().link() != who.newest().link())
-      return fail(ec::not_authorized, std::string(mqtt::name(mqtt::reason_code::not_authorized)) + ": " + who.name + " has new keys");
+      return fail(ec::not_authorized, std::string(mqtt::name(mqtt::reason_code::not_authorized)) + ": " + who.name + " has new keys",
+                  error_cause::login_denied);
   auto key = where.load_key(who, key_purpose::sign);
   if (!key)
     return tl::make_unexpected(key.error());

@@ -85,8 +85,7 @@ status file_transfer::with_retries(const std::function<status()>& work) {
     if (done || !is_transient(done.error().code))
       return done;
     if (in({}) > gives_up_at_)
-      return fail(done.error().code,
-                  done.error().context + "; repeat the transfer to resume it, at this or another node");
+      return fail(done.error(), done.error().context + "; repeat the transfer to resume it, at this or another node");
   }
 }
 

@@ -19,8 +19,6 @@ namespace {
 
 constexpr std::size_t lane_file_bytes_max = 256 << 20;
 
-std::string why() { return std::strerror(errno); }
-
 bool good_name(const std::string& name) {
   return !name.empty() && name.size() <= 64 && name.front() != '.' && name.front() != '-' &&
          std::all_of(name.begin(), name.end(), [](unsigned char c) { return std::isalnum(c) || c == '-' || c == '_' || c == '.'; });
@@ -31,7 +29,7 @@ status make_directory(const fs::path& directory) {
   if (fs::create_directories(directory, problem))
     fs::permissions(directory, fs::perms::owner_all, problem);
   if (problem)
-    return fail(ec::io, "cannot create " + directory.string() + ": " + problem.message());
+    return fail_with_errno("cannot create " + directory.string(), problem.value());
   return {};
 }
 
@@ -89,7 +87,7 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
   temporary += ".new-" + std::to_string(::gettid());  // threads of one process may share a home
   const int descriptor = ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (descriptor < 0)
-    return fail(ec::io, temporary.string() + ": " + why());
+    return fail_with_errno(temporary.string(), errno);
   bool good = true;
   for (std::size_t done = 0; good && done < content.size();) {
     const auto n = ::write(descriptor, content.data() + done, content.size() - done);
@@ -99,24 +97,23 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
   good = good && ::fsync(descriptor) == 0;
   ::close(descriptor);
   if (good && !replace && ::link(temporary.c_str(), file.c_str()) != 0) {
-    const bool there = errno == EEXIST;
-    auto text = why();
+    const int why = errno;
     ::unlink(temporary.c_str());
-    return fail(there ? ec::already_exists : ec::io, file.string() + (there ? "" : ": " + text));
+    return why == EEXIST ? fail(ec::already_exists, file.string()) : fail_with_errno(file.string(), why);
   }
   if (good && replace)
     good = ::rename(temporary.c_str(), file.c_str()) == 0;
-  const auto text = good ? std::string() : why();
+  const int why = errno;
   if (!good || !replace)
     ::unlink(temporary.c_str());
   if (!good)
-    return fail(ec::io, file.string() + ": " + text);
+    return fail_with_errno(file.string(), why);
   const int directory = ::open(file.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory >= 0) {
     good = ::fsync(directory) == 0;
     ::close(directory);
   }
-  return good ? status{} : fail(ec::io, file.parent_path().string() + ": " + why());
+  return good ? status{} : fail_with_errno(file.parent_path().string(), errno);
 }
 
 result<bytes> read_saved_text(const fs::path& file, std::size_t bytes_max) {
@@ -218,7 +215,7 @@ result<own_identity> home::load(const std::string& name) const {
     return tl::make_unexpected(first.error());
   auto chain = verify_chain(*versions, first->permalink());
   if (!chain)
-    return fail(chain.error().code, "the identity in " + directory.string() + " is damaged: " + chain.error().context);
+    return fail(chain.error(), "the identity in " + directory.string() + " is damaged: " + chain.error().context);
   return own_identity{name, directory, std::move(*chain)};
 }
 
@@ -272,8 +269,8 @@ result<permalink> home::resolve(const std::string& who) const {
   if (auto found = named.find(who); found != named.end())
     return found->second;
   if (const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20); saved && !parse_json(as_text(*saved)).is_object())
-    return fail(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
-  return fail(ec::unknown_identity, "cannot look up \"" + who + "\": it is neither a permalink (64 hexadecimal digits) nor a name known in " +
+    return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
+  return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\": it is neither a permalink (64 hexadecimal digits) nor a name known in " +
                                       directory_.string() + "; use the permalink, or define an alias with: signet id alias " + who +
                                           " PERMALINK");
 }
@@ -531,12 +528,12 @@ result<home::lock> home::lock_json_file(const std::string& name) const {
 result<home::lock> home::lock_file(const fs::path& file) {
   const int descriptor = ::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (descriptor < 0)
-    return fail(ec::io, file.string() + ": " + why());
+    return fail_with_errno(file.string(), errno);
   lock held(descriptor);
   // Another signet command works on the same files: wait for it, they are short.
   while (::flock(descriptor, LOCK_EX) != 0)
     if (errno != EINTR)
-      return fail(ec::locked, file.string() + ": " + why());
+      return fail(ec::locked, file.string() + ": " + std::strerror(errno));
   return held;
 }
 

@@ -8,10 +8,14 @@ namespace signet::client_core {
 namespace {
 
 error refusal_of(const nlohmann::json& answer) {
+  const auto detail =
+      answer.contains("detail") && answer["detail"].is_string() ? answer["detail"].get<std::string>() : "";
+  // A node that refuses an upload says why, and that is seldom the load to which the general sentence refers.
+  if (answer["error"] == std::string{name(ec::overloaded)} && !detail.empty())
+    return {ec::overloaded, detail, error_cause::explained};
   for (auto code = ec::malformed; code <= ec::behind; code = static_cast<ec>(static_cast<int>(code) + 1))
     if (answer["error"] == std::string{name(code)})
-      return {code,
-              answer.contains("detail") && answer["detail"].is_string() ? answer["detail"].get<std::string>() : ""};
+      return {code, detail};
   return {ec::unknown_outcome, "the node answers " + answer.dump()};
 }
 

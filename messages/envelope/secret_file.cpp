@@ -15,7 +15,7 @@ namespace signet {
 namespace {
 
 tl::unexpected<error> io_failure(const std::filesystem::path& file, std::string_view what, int code) {
-  return fail(ec::io, file.string().append(": ").append(what).append(": ").append(std::strerror(code)));
+  return fail_with_errno(file.string().append(": ").append(what), code);
 }
 
 bool write_all(int fd, bytes_view content) {

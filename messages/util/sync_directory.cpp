@@ -3,7 +3,6 @@
 #include "messages/util/descriptor.hpp"
 
 #include <cerrno>
-#include <cstring>
 #include <fcntl.h>
 
 namespace signet {
@@ -12,7 +11,7 @@ status sync_directory(const std::filesystem::path& directory) {
   const descriptor fd{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (fd && (::fsync(fd.get()) == 0 || errno == EINVAL))  // some network file systems sync no directory
     return {};
-  return fail(ec::io, "cannot sync " + directory.string() + ": " + std::strerror(errno));
+  return fail_with_errno("cannot sync " + directory.string(), errno);
 }
 
 } // namespace signet

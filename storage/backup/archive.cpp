@@ -114,7 +114,8 @@ bytes earlier_leaves(const read_txn& txn, std::uint64_t& size, const digest& roo
     throw storage_failure(ec::version_conflict,
                           "cannot continue the archive, because its newest file has records that this node's log "
                           "lacks. If the cluster was restored from a backup, keep that archive, and start another one "
-                          "in a new directory or prefix. If the node is only behind, wait");
+                          "in a new directory or prefix. If the node is only behind, wait",
+                          error_cause::explained);
   bytes out;
   for (unsigned level = 64; level-- > 0;)
     if ((size >> level & 1) != 0)

@@ -313,8 +313,7 @@ result<backup_manifest> take_backup(const backup_options& options) {
   try {
     return write_backup(**store, options);
   } catch (const storage_failure& failure) {
-    return fail(failure.code(),
-                failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
+    return fail(failure.why(), failure.why().context + ". Next: stop the node, signet verify " + options.data.string());
   }
 }
 

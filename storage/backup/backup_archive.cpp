@@ -196,7 +196,7 @@ result<backup_writer> backup_writer::create(const fs::path& file, const operator
   // Under the lock: the one that held it may just have given this very file its name.
   std::error_code failed;
   if (fs::exists(fs::symlink_status(file, failed)))
-    return fail(ec::already_exists, "cannot write " + file.string() + ": it already exists and was not overwritten; choose another name");
+    return fail_explained(ec::already_exists, "cannot write " + file.string() + ": it already exists and was not overwritten; choose another name");
   // What stood there may have been made for this backup to write into, by somebody who wants to read it.
   struct stat about {};
   if (::fstat(out.out_.get(), &about) != 0)
@@ -297,7 +297,7 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
     return incomplete();
   auto manifest = read_backup_manifest(as_text(*text));
   if (!manifest)
-    return fail(manifest.error().code, file.string() + ": " + manifest.error().context);
+    return fail(manifest.error(), file.string() + ": " + manifest.error().context);
   out.manifest_ = std::move(*manifest);
   if (out.locked() != (as_text(*head) == magic_of_locked))
     return fail(ec::malformed, file.string() + " has the manifest of another backup");
@@ -321,7 +321,7 @@ backup_reader backup_reader::of_remote(backup_manifest manifest, std::function<r
 status backup_reader::unlock(const operator_key& with) {
   auto key = with.unlock(manifest_.lock);
   if (!key)
-    return fail(key.error().code, file_.string() + ": " + key.error().context);
+    return fail(key.error(), file_.string() + ": " + key.error().context);
   key_ = std::move(*key);
   return {};
 }

@@ -174,7 +174,7 @@ result<stored_manifest> stored_manifest::decode(bytes_view whole, const std::str
 result<bucket_contents> stored_manifest::decrypt(const operator_key& with) const {
   const auto key = with.unlock(header_.lock);
   if (!key)
-    return fail(key.error().code, url_ + ": " + key.error().context);
+    return fail(key.error(), url_ + ": " + key.error().context);
   const auto modified = fail(ec::corrupt, "the manifest " + url_ + " was modified or renamed");
   bytes secret(box_.size() - std::min(box_.size(), data_key::box_overhead));
   bytes_view rest = secret;
@@ -183,7 +183,7 @@ result<bucket_contents> stored_manifest::decrypt(const operator_key& with) const
     return modified;
   auto manifest = read_backup_manifest(as_text(*text));
   if (!manifest)
-    return fail(manifest.error().code, url_ + ": " + manifest.error().context);
+    return fail(manifest.error(), url_ + ": " + manifest.error().context);
   auto objects = objects_of(rest, header_.objects, manifest->parts);
   if (!objects)
     return modified;

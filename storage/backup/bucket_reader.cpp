@@ -84,9 +84,10 @@ result<bucket_entry> bucket_source::choose_backup() const {
     if (const auto newest = std::find_if(all.rbegin(), all.rend(), std::mem_fn(&bucket_entry::is_complete));
         newest != all.rend())
       return *newest;
-    return fail(ec::not_found,
-                "cannot find a complete backup in " + bucket->where().url_of() +
-                    (all.empty() ? "" : "; the newest incomplete one is " + bucket->where().url_of(all.back().name)));
+    return fail_explained(
+        ec::not_found,
+        "cannot find a complete backup in " + bucket->where().url_of() +
+            (all.empty() ? "" : "; the newest incomplete one is " + bucket->where().url_of(all.back().name)));
   });
 }
 

@@ -137,8 +137,8 @@ status verify_files(const std::filesystem::path& data, const verify_options& opt
     return !files.bucket_problem();
   });
   if (const auto& why = files.bucket_problem())
-    return fail(why->code, "cannot verify the files in the bucket: " + why->context +
-                               ". To verify only the store, use --without-files");
+    return fail_explained(why->code, "cannot verify the files in the bucket: " + why->context +
+                                         ". To verify only the store, use --without-files");
   return {};
 }
 

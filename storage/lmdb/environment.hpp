@@ -34,7 +34,8 @@ namespace signet::storage {
 /// The disk failed, or a row is not what was written. Fail-stop: exit 71; a restart recovers from what is durable.
 class storage_failure : public std::runtime_error {
 public:
-  storage_failure(ec code, const std::string& context) : std::runtime_error(render({code, context})), error_{code, context} {}
+  storage_failure(ec code, const std::string& context, error_cause cause = error_cause::unspecified)
+    : std::runtime_error(render({code, context})), error_{code, context, cause} {}
   ec code() const { return error_.code; }
   const error& why() const { return error_; }
 

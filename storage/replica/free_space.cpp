@@ -93,7 +93,9 @@ status replica_store::state::may_propose(bytes_view entry, bool from_reserve, bo
                              : std::to_string(measured().disk_free_bytes >> 20) + " MiB free";
   };
   if (!leading) // the leader's answer would be a place in the log that this node does not reach
-    return room() == peer::room::full ? fail(ec::disk_full, std::string{left_behind}) : status{};
+    return room() == peer::room::full
+               ? fail(ec::disk_full, "this node takes no entries; the others go on", error_cause::takes_no_entries)
+               : status{};
   const auto refused_at = !from_reserve ? peer::room::low : is_routine(entry) ? peer::room::scarce : peer::room::full;
   if (majority.room >= refused_at)
     return fail(ec::disk_full, "no majority of the voters has enough free space: " + majority.short_of);

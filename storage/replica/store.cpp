@@ -17,9 +17,7 @@ auto guarded(F&& f) -> decltype(f()) {
   try {
     return f();
   } catch (const storage_failure& failure) {
-    auto context = std::string{failure.what()};
-    auto sentence = render({failure.code(), {}});
-    return fail(failure.code(), context.starts_with(sentence + ": ") ? context.substr(sentence.size() + 2) : context);
+    return tl::make_unexpected(failure.why());
   }
 }
 

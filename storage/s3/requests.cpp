@@ -112,8 +112,9 @@ void client::back_off(unsigned failures) const {
 
 result<client::answer> client::send(const request& what) {
   const auto failed = [&](const error& why) {
-    return fail(why.code, std::string{"cannot "} + verb_of(what.method, what.name.has_value()) + " " +
-                              where_.url_of(what.name.value_or("")) + " at " + access_.host + ": " + why.context);
+    return fail_explained(why.code, std::string{"cannot "} + verb_of(what.method, what.name.has_value()) + " " +
+                                        where_.url_of(what.name.value_or("")) + " at " + access_.host + ": " +
+                                        why.context);
   };
   const auto body_sha256 = sha256_hex(what.body);
   for (unsigned attempts = 1; !options_.interrupted(); ++attempts) {

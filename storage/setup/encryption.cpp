@@ -126,7 +126,7 @@ result<shared_key> open_data_key(const fs::path& data, const operator_key& with)
     return tl::make_unexpected(text.error());
   auto key = with.unlock(as_text(text->view()).substr(0, as_text(text->view()).find('\n')));
   if (!key)
-    return fail(key.error().code, file.string() + ": " + key.error().context);
+    return fail(key.error(), file.string() + ": " + key.error().context);
   return share(std::move(*key));
 }
 

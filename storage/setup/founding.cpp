@@ -278,7 +278,7 @@ result<recovered> recover_node(const node_settings& settings) {
     out.aside = settings.data / folder;
   }
   if (auto made = storage::replica_store::make_blank(replica_options_from(settings), *cluster); !made)
-    return fail(made.error().code, made.error().context + (out.aside ? "; the old store is in " + out.aside->string() : "") + "; run this command again");
+    return fail(made.error(), made.error().context + (out.aside ? "; the old store is in " + out.aside->string() : "") + "; run this command again");
   if (auto marked = remember_founding(settings, *cluster); !marked)
     return tl::make_unexpected(marked.error());
   return out;

@@ -62,12 +62,13 @@ result<permalink> find_actor(const bot_flags& flags) {
   return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
       .and_then([&](const admin::bots::conversation_state& current) -> result<permalink> {
         if (!current.actor && current.turn == 0 && flags.user.find('/') == std::string::npos)
-          return fail(ec::not_found, "cannot find actor " + flags.user +
-                                         ": name it as KIND/KEY, as printed by: " + "signet actor list " + flags.bot);
+          return fail_explained(ec::not_found, "cannot find actor " + flags.user +
+                                                   ": name it as KIND/KEY, as printed by: " + "signet actor list " +
+                                                   flags.bot);
         if (const std::string prefix = "user/"; !current.actor && current.turn == 0 && flags.user.starts_with(prefix))
-          return fail(ec::not_found, "cannot find actor " + flags.user +
-                                         "; for a person's conversation, run: " + "signet bot state " + flags.bot +
-                                         " --user " + flags.user.substr(prefix.size()));
+          return fail_explained(ec::not_found, "cannot find actor " + flags.user +
+                                                   "; for a person's conversation, run: " + "signet bot state " +
+                                                   flags.bot + " --user " + flags.user.substr(prefix.size()));
         if (!current.actor && current.turn == 0)
           return fail(ec::not_found, "no message has been sent to actor " + flags.user +
                                          "; to list the actors, run: signet actor list " + flags.bot);

@@ -69,7 +69,7 @@ result<archive_sources> find_archives_in_bucket(const std::string& url, const co
   if (!entries)
     return tl::make_unexpected(entries.error());
   if (entries->empty())
-    return fail(ec::not_found, "cannot find an archive in " + url);
+    return fail_explained(ec::not_found, "cannot find an archive in " + url);
   const auto key_file = key_file_of(common);
   return read_operator_key(key_file.empty() ? "-" : key_file, "passphrase of " + url).map([&](operator_key key) {
     return archives_in(*source, *entries, std::make_shared<const operator_key>(std::move(key)));
@@ -195,7 +195,7 @@ int verify_archives(const archive_sources& files, storage::archive_reading how, 
     how.checkpoints.push_back(before);
     const auto read = read_source(file, how);
     if (!read) {
-      const int code = report({read.error().code, file.name + ": " + read.error().context}, common);
+      const int code = report(fail(read.error(), file.name + ": " + read.error().context).value(), common);
       return read.error().code == ec::corrupt || read.error().code == ec::malformed
                  ? static_cast<int>(storage::verify_level::needs_resync)
                  : code;

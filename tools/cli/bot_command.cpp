@@ -168,8 +168,8 @@ int order_letters(const bot_flags& flags, const common_flags& common, const admi
   for (const auto letter : letters) {
     const auto said = ask(flags, what, {.letter = letter});
     if (!said && said.error().code != ec::not_found)
-      return report({said.error().code, said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
-                                          " dead letters were processed"}, common);
+      return report(fail(said.error(), said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
+                                          " dead letters were processed").value(), common);
     processed += said ? 1 : 0;
   }
   if (common.json)

@@ -97,7 +97,7 @@ result<archive_entry> read_bot_file(const fs::path& root, const fs::directory_en
     return fail(ec::configuration, file.path().string() + " is not a regular file; list it in " + ignore_file);
   const auto content = read_file(file.path(), program_bytes_max);
   if (!content && content.error().code == ec::not_found)
-    return fail(ec::not_found, "cannot read " + file.path().string() + ": no permission to read it");
+    return fail_explained(ec::not_found, "cannot read " + file.path().string() + ": no permission to read it");
   if (!content)
     return tl::make_unexpected(content.error());
   const bool executable = (file.status().permissions() & fs::perms::owner_exec) != fs::perms::none;

@@ -93,7 +93,8 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
     said = of_bots::ask(flags.bot, admin::bots::remove);
   if (said.error().code != ec::not_found)
     return report(
-        {said.error().code, said.error().context + "; the removal may have begun, so run the same command again"},
+        fail(said.error(), said.error().context + "; the removal may have begun, so run the same command again")
+            .value(),
         common);
   if (common.json) {
     print({{"bot", name}, {"deleted", holdings->raw}});

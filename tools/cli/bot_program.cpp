@@ -150,7 +150,7 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
     return pack_bot_directory(file);
   auto content = read_file(file, program_bytes_max);
   if (!content && content.error().code == ec::not_found)
-    return fail(ec::not_found, "cannot read " + file.string() + ": no such file, or no permission to read it");
+    return fail_explained(ec::not_found, "cannot read " + file.string() + ": no such file, or no permission to read it");
   if (content && needs_file_name(file, *content))
     return pack_javascript_file(*content, file.filename());
   if (const auto readable = content && file.extension() != ".py" ? check_interpreter_line(file, as_text(*content)) : status{}; !readable)

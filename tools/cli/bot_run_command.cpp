@@ -163,7 +163,7 @@ result<fs::path> find_sdk() {
   for (const auto& each : places)
     if (fs::exists(each / "lib/cmake/Signet/SignetConfig.cmake"))
       return fs::absolute(each);
-  return fail(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
+  return fail_explained(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
       "tree, or set SIGNET_SDK to the SDK's directory");
 }
 

@@ -31,9 +31,13 @@ bool is_leader(const bot_flags& flags) {
 } // namespace
 
 bool has_process_failed(const admin::bots::description& bot) {
-  // The two texts differ for a failed handler or request, a refused entry, and any failure of an earlier release.
   const auto report = find_leader_report(bot);
-  return report && !report->details.last_failure.empty() && report->activity.last_cause == report->details.last_failure;
+  if (!report)
+    return false;
+  // A node of release 0.3.0 lacks the field, and signals the same by reporting one text in both places.
+  const auto& details = report->details;
+  return details.process_failed.value_or(!details.last_failure.empty() &&
+                                         report->activity.last_cause == details.last_failure);
 }
 
 start_check check_start(const bot_flags& flags, std::uint64_t release) {

@@ -93,8 +93,8 @@ status verify_backup(const storage::bucket_source& source, const operator_key& k
               << utc_text(value(manifest.time)) << "; every object is intact\n  "
               << (manifest.holds_keys() ? "with the keys of node " + harmless(manifest.node) : "without keys") << "\n";
   if (manifest.files_missing > 0)
-    return fail(ec::unavailable, "cannot restore all files, because the backup is incomplete: it lacks " +
-                                     files_text(manifest.files_missing));
+    return fail_explained(ec::unavailable, "cannot restore all files, because the backup is incomplete: it lacks " +
+                                               files_text(manifest.files_missing));
   return {};
 }
 
@@ -108,7 +108,7 @@ int verify_bucket(const std::string& url, storage::archive_reading how, const co
   if (!archives)
     return report(archives.error(), common);
   if (backups->empty() && archives->empty())
-    return report({ec::not_found, "cannot find a backup or an archive in " + url}, common);
+    return report({ec::not_found, "cannot find a backup or an archive in " + url, error_cause::explained}, common);
   if (archives->empty() && !(how.heads.empty() && how.checkpoints.empty()))
     return report(
         {ec::configuration, "--head and --checkpoint apply to archives; for a backup, use signet restore --head"},

@@ -148,7 +148,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
   const std::string retrying = "the command is retrying after this answer: ";
   const auto see_status = "see signet cluster status --data " + flags.data;
   const auto timed_out = "cannot complete the change within " + std::to_string(flags.wait_s) + " s";
-  error last{ec::unknown_outcome, timed_out + "; " + see_status};
+  error last{ec::unknown_outcome, timed_out + "; " + see_status, error_cause::explained};
   std::optional<std::pair<std::string, std::uint64_t>> begun;  // leader, number of the order
   for (bool first = true; first || std::chrono::steady_clock::now() < until; first = false) {
     if (!first)
@@ -179,7 +179,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       const auto step = change->step.value_or("");
       const bool removal_waits = change->what == "remove" && step.find("(waits: ") != std::string::npos;
       tell(change->what + " " + change->node + ": " + step + (removal_waits ? "\n" + pending_removal(change->node) : ""));
-      last = {ec::unknown_outcome, timed_out + "; still in progress: " + told};
+      last = {ec::unknown_outcome, timed_out + "; still in progress: " + told, error_cause::explained};
       if (!begun && !flags.node.empty() && change->node != flags.node)
         last.context += ". This command has not begun; repeat it when that change has ended";
       if (!flags.accepted_loss.empty())  // again each time, because a new leader does not know it
@@ -190,7 +190,7 @@ int pursue(const cluster_flags& flags, const common_flags& common, const std::st
       for (const auto& each : status->ended)
         if (const auto outcome = each.outcome.value_or("");
             each.number == begun->second && outcome != "done" && !outcome.starts_with(describe(ec::not_leader)))
-          return report({ec::unknown_outcome, "cannot complete the change: " + outcome + "; " + see_status}, common);
+          return report({ec::unknown_outcome, "cannot complete the change: " + outcome + "; " + see_status, error_cause::explained}, common);
     const auto step = next(*status);
     if (!step)
       return succeed();

@@ -48,8 +48,9 @@ int erase(const message_flags& flags, const common_flags& common) {
   if (!erased)
     return report(with_erasure_advice(erased.error()), common);
   if (const auto noted = flags.whole_inbox ? status{} : note_unsent(*own, which, log_index{flags.index}); !noted)
-    return report({noted.error().code, "the message is erased, but this home could send it again after a restore: " +
-                                           noted.error().context},
+    return report(fail(noted.error(), "the message is erased, but this home could send it again after a restore: " +
+                                          noted.error().context)
+                      .value(),
                   common);
   if (*erased == erasure_outcome::pruned)
     std::cerr << "signet: warning: the nodes had already deleted this message, and no longer know whether it was read. "

@@ -23,8 +23,9 @@ status await_newest_erasures(const storage::environment& store, const std::strin
     storage::await_applied(store, data, committed, catch_up_timeout);
     if (storage::read_applied(store.read()).index >= committed)
       return {};
-    return fail(ec::overloaded, "cannot export the erasure list, because this node has not caught up with its cluster; "
-                                "wait, or run the command on another node");
+    return fail_explained(ec::overloaded,
+                          "cannot export the erasure list, because this node has not caught up with its cluster; "
+                          "wait, or run the command on another node");
   });
 }
 

@@ -47,10 +47,10 @@ status inbox_printer::print_entry(const delivered_message& message, inbox_reader
     constexpr std::array permanent{ec::not_found, ec::bad_signature};
     const auto& saved = file.emplace(files.download(*metadata, flags_.save));
     if (!saved && std::ranges::count(permanent, saved.error().code) == 0)
-      return fail(saved.error().code, saved.error().context + (saved.error().context.empty() ? "" : "; ") +
-                                          "the file at position " + to_string(message.position) +
-                                          " was not saved, and its message is not acknowledged. Try again, "
-                                          "or continue without --save");
+      return fail(saved.error(), saved.error().context + (saved.error().context.empty() ? "" : "; ") +
+                                     "the file at position " + to_string(message.position) +
+                                     " was not saved, and its message is not acknowledged. Try again, "
+                                     "or continue without --save");
     has_missed_files_ = has_missed_files_ || !saved;
   }
   reader.history().mark_processed(message);

@@ -105,7 +105,7 @@ result<std::vector<std::string>> line_reader::read(std::chrono::milliseconds tim
   const auto block = sample_ + pending_.substr(0, size);
   auto lines = lines_of(block, is_text_);
   if (!lines)
-    return fail(lines.error().code,
+    return fail(lines.error(),
                 lines.error().context + (line_count_ == 0
                                              ? ". Nothing was sent"
                                              : ". Nothing after line " + std::to_string(line_count_) + " was sent"));

@@ -55,7 +55,7 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
     return tl::make_unexpected(input.error());
   const auto once = flags.lines ? lines_of(*input, flags.type == "text") : std::vector{*input};
   if (!once)
-    return fail(once.error().code, once.error().context + ". Nothing was sent");
+    return fail(once.error(), once.error().context + ". Nothing was sent");
   std::vector<std::string> out;
   for (std::uint32_t i = 0; i < flags.count; ++i)
     out.insert(out.end(), once->begin(), once->end());

@@ -66,7 +66,7 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
     const auto store = storage::replica_store::open(replica_options_from(settings), system_clock().steady(), system_clock().wall());
     if (store || !storage::is_damage(store.error().code))
       return started;
-    storage::note_damage({store.error().code, store.error().context});
+    storage::note_damage({store.error().code, store.error().context, store.error().cause});
   }
 }
 
@@ -80,6 +80,7 @@ result<std::unique_ptr<gateway::running_gateway>> start_dev_gateway(const node& 
     return gateway::running_gateway::start({.access = access, .mqtt = loopback_port(ports.mqtt), .http = loopback_port(ports.http)});
   }).map_error([](error why) {
     why.context = "cannot start the gateway: " + why.context + " (for signet dev, its ports are --gateway-mqtt and --gateway-http)";
+    why.cause = error_cause::explained;
     return why;
   });
 }
@@ -99,14 +100,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
   auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
   if (stopped)
     return exit_good;
-  if (!started) {
-    auto why = started.error();
-    if (dev && why.context.find("set listen.mqtt to") != std::string::npos)
-      why.context += " (for signet dev: --mqtt PORT)";
-    else if (dev && why.context.find("set listen.ws to") != std::string::npos)
-      why.context += " (for signet dev: --ws PORT)";
-    return report(why, flags);
-  }
+  if (!started)
+    return report(dev ? with_dev_flag(started.error()) : started.error(), flags);
   auto& node = **started;
   nlohmann::json urls = nlohmann::json::array(), bots = nlohmann::json::object();
   for (const auto& at : node.listening())

@@ -21,20 +21,31 @@ int exit_code_of(ec code) {
   }
 }
 
-int report(const error& what, const common_flags& flags) {
-  if (flags.json)
-    print({{"error", name(what.code)}, {"message", describe(what.code)}, {"context", what.context}});
+std::string error_text(const error& what) {
   // This code also stands for a wrong argument, so its general sentence would mislead.
   const bool is_argument = what.code == ec::configuration && !what.context.empty();
   // The general sentences of these codes add nothing to a context that says what failed.
   const bool is_vague = what.code == ec::not_found || what.code == ec::already_exists || what.code == ec::unknown_identity ||
                         what.code == ec::unknown_outcome || what.code == ec::overloaded || what.code == ec::unavailable ||
                         what.code == ec::version_conflict;
-  const auto general = is_argument || (is_vague && what.context.starts_with("cannot ")) ? std::string{} : harmless(describe(what.code));
-  std::cerr << paint(colour::red, "signet: ", 2) << general;
+  auto text = is_argument || (is_vague && what.cause == error_cause::explained) ? std::string{} : harmless(describe(what.code));
   if (!what.context.empty())
-    std::cerr << (general.empty() ? "" : ": ") << harmless_lines(what.context);  // a list of problems
-  std::cerr << "\n";
+    text += (text.empty() ? "" : ": ") + harmless_lines(what.context);  // a list of problems
+  return text;
+}
+
+error with_dev_flag(error what) {
+  if (what.cause == error_cause::mqtt_listener)
+    what.context += " (for signet dev: --mqtt PORT)";
+  else if (what.cause == error_cause::ws_listener)
+    what.context += " (for signet dev: --ws PORT)";
+  return what;
+}
+
+int report(const error& what, const common_flags& flags) {
+  if (flags.json)
+    print({{"error", name(what.code)}, {"message", describe(what.code)}, {"context", what.context}});
+  std::cerr << paint(colour::red, "signet: ", 2) << error_text(what) << "\n";
   return exit_code_of(what.code);
 }
 

@@ -30,6 +30,10 @@ struct common_flags {
 
 /// Prints the error to stderr (and as JSON to stdout with --json) and gives the exit code.
 int report(const error& what, const common_flags& flags);
+/// What report() prints after "signet: ".
+std::string error_text(const error& what);
+/// Where the error advises a configuration key, adds the flag that `signet dev` has instead.
+error with_dev_flag(error what);
 /// One line of JSON on stdout.
 void print(const nlohmann::json& what);
 /// For a caller that prints many lines, and flushes stdout itself.

@@ -127,7 +127,7 @@ struct retention_run {
       said = ask_node(flags.data, admin::retention::show);
     }
     if (!said)
-      return fail(said.error().code,
+      return fail(said.error(),
                   said.error().context + "; the erasure is recorded in the log and continues in the background");
     const auto delay = wait_for_object_deletion(flags.data);
     if (delay) {

@@ -194,7 +194,7 @@ int verify_consistency(const seal_flags& flags, const result<bytes>& text, std::
     return report(kept.error(), common);
   const auto read = text ? storage::read_consistency_proof(as_text(*text)) : tl::make_unexpected(text.error());
   if (!read)
-    return report({read.error().code, flags.file + ": " + read.error().context}, common);
+    return report(fail(read.error(), flags.file + ": " + read.error().context).value(), common);
   if (const auto good = signet::verify(*read, *kept, trusted); !good)
     return report(good.error(), common);
   if (common.json)
@@ -221,7 +221,7 @@ int verify(const seal_flags& flags, const common_flags& common) {
     return verify_consistency(flags, text, trusted, common);
   const auto read = text ? storage::read_seal(as_text(*text)) : tl::make_unexpected(text.error());
   if (!read)
-    return report({read.error().code, flags.file + ": " + read.error().context}, common);
+    return report(fail(read.error(), flags.file + ": " + read.error().context).value(), common);
   if (const auto good = signet::verify(*read, trusted); !good)
     return report(good.error(), common);
   if (common.json)

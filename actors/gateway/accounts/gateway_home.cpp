@@ -17,7 +17,7 @@ status make_owner_directory(const std::filesystem::path& directory) {
   if (std::filesystem::create_directory(directory, problem))
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, problem);
   if (problem)
-    return fail(ec::io, "cannot create " + directory.string() + ": " + problem.message());
+    return fail_with_errno("cannot create " + directory.string(), problem.value());
   return sync_directory(directory / "..");
 }
 

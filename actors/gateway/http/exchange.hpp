@@ -5,7 +5,6 @@
 #include "actors/gateway/http/http_connection.hpp"
 
 #include <condition_variable>
-#include <system_error>
 
 namespace signet::gateway {
 
@@ -39,7 +38,7 @@ inline error cluster_unavailable(const error& cause) {
   if (cause.code == ec::banned || cause.code == ec::not_invited)
     return {cause.code, "the cluster does not admit this account: " + render(cause)};
   // The client library reports a failed write to the identity's files with the same code as a network failure.
-  if (cause.code == ec::io && cause.context.ends_with(std::generic_category().message(ENOSPC)))
+  if (cause.cause == error_cause::no_space)
     return {ec::disk_full, "the gateway's disk is full; free some space there"};
   return {ec::unavailable, "the cluster cannot be used now; try again later. The cause: " + render(cause)};
 }

@@ -31,7 +31,9 @@ struct busy_bot : stage {
   /// The condition that the start check uses.
   bool reports_failed_process() const {
     const auto picture = core->picture();
-    return !picture.last_failure.empty() && picture.last_cause == picture.last_failure;
+    const bool for_release_0_3 = !picture.last_failure.empty() && picture.last_cause == picture.last_failure;
+    BOOST_TEST(picture.process_failed == for_release_0_3);
+    return picture.process_failed;
   }
 
   std::uint64_t first_host = 0;
