@@ -23,7 +23,7 @@ foreach(source IN LISTS targets)
     if(SIGNET_BY_ROOM)
       target_precompile_headers(replay_${name} REUSE_FROM corpus_replayer)
     endif()
-    add_test(NAME replay_${name} COMMAND replay_${name} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}")
+    signet_add_test(NAME replay_${name} COMMAND replay_${name} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}")
   endif()
 endforeach()
 foreach(program IN ITEMS fuzz_websocket replay_websocket fuzz_session_preauth replay_session_preauth

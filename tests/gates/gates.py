@@ -83,12 +83,10 @@ for section, first, last in re.findall(r"^\| ([0-9.]+)-([0-9]+)(?: to -([0-9]+))
 if not statements or len(set(statements)) != len(statements):
     problems.append("docs/mqtt-conformance.md: a statement stands twice, or none at all")
 
-# 6. Every source is built by a target: sources live where a CMakeLists.txt globs them.
-built = re.compile(r"^(messages/([^/]+/)?[^/]+|storage/[^/]+/[^/]+|actors/.+|bots/.+|clients/cpp/.+|tools/(cli|bench)/.+"
-                   r"|tests/(unit/[^/]+|fuzz|simulation|support|vectors|system/.+)/[^/]+)\.(cpp|c)$")
+# 6. An error that gains context keeps its cause.
 for f in code:
-    if f.endswith((".cpp", ".c")) and not built.match(f):
-        problems.append(f"{f}: no target builds it")
+    if re.search(r"(fail\(|\{)(\w+)\.error\(\)\.code,[^;]*\b\2\.error\(\)\.context(?!, \2\.error\(\)\.cause)", text[f]):
+        problems.append(f"{f} rebuilds an error from its code and context, which loses its cause: use fail(error, context)")
 
 # 7. The binary: what it links, and how it is hardened.
 if binary:

@@ -17,21 +17,21 @@ if(SIGNET_SANITIZE)
   set(seeds 40)
   set(same 5)
 endif()
-add_test(NAME simulation_seeds COMMAND simulation --seeds 1..${seeds})
+signet_add_test(NAME simulation_seeds COMMAND simulation --seeds 1..${seeds})
 set_tests_properties(simulation_seeds PROPERTIES COST 100)
 # Each of these has once found something: a proposal appended twice, a member fenced for a term that it had never shown, a
 # position or an assignment lost for ever, an alarm about a leadership that was over, one by a leadership that was over, a
 # leader that fell silent while a change of the members waited for a hand-over, a batch that overtook another, a level that never
 # rose, a cluster that grew too early, a session that was present and had no subscriptions, a member that had room again and was sent
 # nothing, a removal that held up the recoveries it was waiting for.
-add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,32,60,89,143,202,255,445,552,1111,1755,2163,7054,9130,10543,13808,201178)
-add_test(NAME simulation_a_run_is_a_function_of_its_seed COMMAND simulation --same 1..${same})
-add_test(NAME simulation_scenarios COMMAND simulation --scenarios)
+signet_add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,32,60,89,143,202,255,445,552,1111,1755,2163,7054,9130,10543,13808,201178)
+signet_add_test(NAME simulation_a_run_is_a_function_of_its_seed COMMAND simulation --same 1..${same})
+signet_add_test(NAME simulation_scenarios COMMAND simulation --scenarios)
 set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_a_function_of_its_seed simulation_scenarios PROPERTIES TIMEOUT 600)
 
 # A harness that cannot catch a known bug is broken.
 if(NOT SIGNET_SANITIZE)
-  add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
+  signet_add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
   set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 50)
   signet_only_in_full_run(simulation_catches_known_bugs)
 endif()

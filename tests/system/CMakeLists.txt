@@ -3,7 +3,7 @@
 function(signet_system_test name seconds)
   cmake_parse_arguments(PARSE_ARGV 2 test "" "" "COMMAND")
   math(EXPR seconds "${seconds} * ${timeout_factor}")
-  add_test(NAME system_${name} COMMAND ${test_COMMAND})
+  signet_add_test(NAME system_${name} COMMAND ${test_COMMAND})
   set_tests_properties(system_${name} PROPERTIES LABELS system TIMEOUT ${seconds}
     ENVIRONMENT "SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
@@ -50,9 +50,9 @@ signet_python_test(stock stock 400)
 
 # The client library for JavaScript: by itself, and against a real node. Its npm packages are installed in its own directory.
 set(javascript_tests "${PROJECT_SOURCE_DIR}/clients/javascript/tests/run")
-add_test(NAME javascript_packages COMMAND "${javascript_tests}" packages)
+signet_add_test(NAME javascript_packages COMMAND "${javascript_tests}" packages)
 set_tests_properties(javascript_packages PROPERTIES FIXTURES_SETUP javascript_packages TIMEOUT 240)
-add_test(NAME javascript COMMAND "${javascript_tests}" unit)
+signet_add_test(NAME javascript COMMAND "${javascript_tests}" unit)
 signet_system_test(javascript 300 COMMAND "${javascript_tests}" system)
 signet_python_test(cluster javascript_cluster 120)
 # Where there is a browser; `tools/test browser` installs one.

@@ -45,6 +45,7 @@ function partsOf(key: Key): readonly KeyPart[] {
 
 function encodePart(part: KeyPart): string {
   if (typeof part === 'number' || typeof part === 'bigint') return encodeInteger(part)
+  // eslint-disable-next-line no-control-regex -- control characters are what it rejects
   const isLine = typeof part === 'string' && isUnicode(part) && !/[\0-\x1f\x7f]/.test(part)
   if (!isLine || Buffer.byteLength(part) > TEXT_BYTES_MAX)
     throw new CallFailed(`A name must be one line of at most ${TEXT_BYTES_MAX} bytes.`)

@@ -14,20 +14,20 @@ target_link_libraries(crash_explorer PRIVATE crash_stores CLI11::CLI11 signet_fl
 
 add_executable(crash_model_test model_test.cpp trace.cpp disk_model.cpp)
 target_link_libraries(crash_model_test PRIVATE signet_test_main signet_flags)
-add_test(NAME crash_model COMMAND crash_model_test)
+signet_add_test(NAME crash_model COMMAND crash_model_test)
 
 if(NOT SIGNET_SANITIZE)
-  add_test(NAME failing_disk COMMAND "${PROJECT_SOURCE_DIR}/tests/system/syscalls/run" --build "${CMAKE_BINARY_DIR}" --max 50)
+  signet_add_test(NAME failing_disk COMMAND "${PROJECT_SOURCE_DIR}/tests/system/syscalls/run" --build "${CMAKE_BINARY_DIR}" --max 50)
   set_tests_properties(failing_disk PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS system)
-  add_test(NAME crash_states_folding COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 100 --store folding)
+  signet_add_test(NAME crash_states_folding COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 100 --store folding)
   set_tests_properties(crash_states_folding PROPERTIES TIMEOUT 600 LABELS system)
   foreach(store replica forgetting follower log keys files)
-    add_test(NAME crash_states_${store}
+    signet_add_test(NAME crash_states_${store}
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 100 --store ${store})
     set_tests_properties(crash_states_${store} PROPERTIES TIMEOUT 600 LABELS system)
   endforeach()
   if(SIGNET_TEST_HOOKS)
-    add_test(NAME crash_states_encrypted
+    signet_add_test(NAME crash_states_encrypted
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" --build "${CMAKE_BINARY_DIR}" --states 100 --store replica)
     set_tests_properties(crash_states_encrypted PROPERTIES TIMEOUT 600 LABELS system COST 30 ENVIRONMENT SIGNET_ENCRYPTED_STORES=1)
   endif()

@@ -90,6 +90,7 @@ function findProblem({ url, method, headers, body }: ServiceRequest): string | u
   if (body.length > 0 && isSafe(method))
     return `a ${method} request has a body; use POST, or put the values into the URL`
   for (const [name, text] of Object.entries(headers)) {
+    // eslint-disable-next-line no-control-regex -- control characters are what it rejects
     if (!TOKEN.test(name.toUpperCase()) || /[\0-\x08\n-\x1f\x7f]/.test(text))
       return 'a request has a header that is not one line, or whose name is no token'
     if (RESERVED_HEADERS.includes(name.toLowerCase()))

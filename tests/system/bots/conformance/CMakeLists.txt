@@ -5,7 +5,7 @@ add_executable(world_driver world_driver.cpp)
 target_link_libraries(world_driver PRIVATE conformer_objects bot_saga_objects signet_testing nlohmann_json::nlohmann_json signet_flags)
 
 foreach(environment IN ITEMS InPythonWorld InCppWorld InTypeScriptWorld OnNodeInPython SampleOnNodeInCpp SampleOnNodeInTypeScript)
-  add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_conformance.py" ${environment})
+  signet_add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_conformance.py" ${environment})
   set_tests_properties(system_conformance_${environment} PROPERTIES LABELS system TIMEOUT 900 ENVIRONMENT
     "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()

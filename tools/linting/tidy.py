@@ -1,0 +1,94 @@
+"""Runs clang-tidy on C++ files, and remembers the clean results by content.
+
+A result is reused while the tool, its configuration and every file that it has read are unchanged. The cache is in
+~/.cache/signet/tidy, and all clones share it.
+"""
+import collections
+import functools
+import hashlib
+import json
+import os
+import pathlib
+import shlex
+import subprocess
+import tempfile
+
+FLAGS = [
+    "-std=c++20",
+    "-w",
+    "-DSIGNET_TEST_HOOKS=1",
+    '-DSIGNET_VERSION=""',
+    '-DSIGNET_SOURCE_DIR=""',
+    "-DSPDLOG_COMPILED_LIB",
+    "-DSPDLOG_FMT_EXTERNAL",
+    "-I.",
+    "-Ibots/sdk",
+    "-Ibots/testing",
+    "-Iclients/cpp",
+]
+
+
+def units_of(files: list[str]) -> list[list[str]]:
+    """A directory is read as one file, as the build does it, because most of the time goes into headers."""
+    units = collections.defaultdict(list)
+    for file in files:
+        units[file if file.startswith(("tests/unit/", "tests/fuzz/")) else os.path.dirname(file)].append(file)
+    return sorted(units.values(), key=len, reverse=True)
+
+
+@functools.cache
+def hash_of_file(path: str) -> str:
+    try:
+        return hashlib.sha256(pathlib.Path(path).read_bytes()).hexdigest()
+    except FileNotFoundError:
+        return ""
+
+
+@functools.cache
+def tool_version() -> str:
+    return subprocess.check_output(["clang-tidy", "--version"], text=True).partition("Host CPU")[0]
+
+
+def flags_for(build: str) -> list[str]:
+    """The paths are relative, so that the results hold for other clones."""
+    build = os.path.relpath(build)
+    schemas = sorted(pathlib.Path(build).glob("**/*.schemas"))
+    generated = [f"-I{build}", f"-I{build}/schema", f"-I{build}/schema/bots/sdk"]
+    return [*FLAGS, *generated, *(f"-isystem{each}" for each in schemas)]
+
+
+def record_for(sources: list[str], flags: list[str]) -> pathlib.Path:
+    """The file that lists what the last clean run on these sources has read."""
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "signet/tidy")
+    key = json.dumps([tool_version(), hash_of_file(".clang-tidy"), sources, flags])
+    return cache / hashlib.sha256(key.encode()).hexdigest()
+
+
+def is_current(record: pathlib.Path) -> bool:
+    try:
+        return all(hash_of_file(path) == known for path, known in json.loads(record.read_text()).items())
+    except (FileNotFoundError, ValueError):
+        return False
+
+
+def passes(sources: list[str], flags: list[str]) -> bool:
+    """Prints the findings, if there are any."""
+    record = record_for(sources, flags)
+    if is_current(record):
+        return True
+    with tempfile.TemporaryDirectory() as scratch:
+        unit, dependencies = pathlib.Path(scratch, "unit.cpp"), pathlib.Path(scratch, "unit.d")
+        unit.write_text("".join(f'#include "{source}"\n' for source in sources))
+        began_ns = unit.stat().st_mtime_ns
+        options = ["--quiet", "--config-file=.clang-tidy", "--header-filter=" + "|".join(sources)]
+        command = ["clang-tidy", *options, str(unit), "--", *flags, f"-Wp,-MD,{dependencies}"]
+        done = subprocess.run(command, capture_output=True, text=True)
+        if done.returncode != 0:
+            print(done.stdout + done.stderr, flush=True)
+            return False
+        listed = shlex.split(dependencies.read_text().replace("\\\n", " "))[1:]
+    read = [path for path in listed if path != str(unit)]
+    if all(os.stat(path).st_mtime_ns <= began_ns for path in read):  # nobody has edited them during the run
+        record.parent.mkdir(parents=True, exist_ok=True)
+        record.write_text(json.dumps({path: hash_of_file(path) for path in read}))
+    return True
