@@ -64,14 +64,16 @@ add_subdirectory(storage)
 add_subdirectory(actors)
 add_subdirectory(tools/cli)
 
-# These libraries take long to compile, and the tests spend little time in their code. -Og compiles them faster than -O1.
-if(NOT SIGNET_SANITIZE)
-  foreach(library IN ITEMS signet_actors signet_cli signet_client signet_gateway)
-    target_compile_options(${library} PRIVATE $<$<CONFIG:Dev>:-Og>)
+# The simulator and the storage tests spend their time in these libraries. The others take too long to optimise.
+if(SIGNET_QUICK_BUILD AND SIGNET_TESTS)
+  foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions)
+    target_compile_options(${library} PRIVATE -O1)
   endforeach()
+  set(optimised_templates tests/support/optimised_templates.cpp)
+  set_source_files_properties(${optimised_templates} PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 
-add_executable(signet tools/cli/main.cpp)
+add_executable(signet ${optimised_templates} tools/cli/main.cpp)
 target_link_libraries(signet PRIVATE signet_cli signet_actors signet_flags)
 include(InstallNode)
 include(InstallSdk)

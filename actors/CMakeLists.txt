@@ -1,7 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/actors/gateway/")
 file(GLOB console CONFIGURE_DEPENDS admin/console/*)
-signet_embed_texts(embedded ${console})
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
 set(decisions
   bots/actor_turns.cpp bots/conversation_mail.cpp bots/conversation_order.cpp bots/conversation_troubles.cpp bots/journal.cpp bots/mail_content.cpp
@@ -17,13 +16,18 @@ list(REMOVE_ITEM sources ${decisions})
 add_library(signet_decisions OBJECT ${decisions})
 target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_bot_turn PRIVATE nlohmann_json::nlohmann_json signet_flags)
 if(sources)
-  add_library(signet_actors STATIC ${sources} ${embedded} $<TARGET_OBJECTS:signet_decisions>)
+  add_library(signet_actors STATIC ${sources} $<TARGET_OBJECTS:signet_decisions>)
+  signet_embed_texts(signet_actors ${console})
   target_include_directories(signet_actors PRIVATE "${PROJECT_BINARY_DIR}")
   target_link_libraries(signet_actors PUBLIC signet_setup signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
     spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp CURL::libcurl signet_flags)
 endif()
 
 signet_compile_by_room(signet_decisions signet_actors)
+signet_merge_directories(signet_decisions session clock delivery fanout replica requests sender supervision)
+signet_merge_directories(signet_actors admin actors clock healing retention sealing supervision)
+signet_merge_directories(signet_actors bots bridge files listeners requests sandbox security)
+signet_merge_directories(signet_actors session delivery fanout links replica sender)
 signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
 signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
   caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)

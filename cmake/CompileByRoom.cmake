@@ -18,6 +18,23 @@ function(signet_compile_by_room)
   endforeach()
 endfunction()
 
+# signet_merge_directories(TARGET DIRECTORY...): compiles these directories of a target as one file, so that the templates which they share
+# are instantiated once. Their private names must differ. Release and sanitizer builds keep one file for each directory, to limit memory.
+function(signet_merge_directories target first)
+  if(NOT SIGNET_QUICK_BUILD)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # a few files gain nothing from them, and ccache cannot store them
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cpp$")
+  foreach(source IN LISTS sources)
+    get_source_file_property(directory "${source}" UNITY_GROUP)
+    if(directory IN_LIST ARGN)
+      set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${first}")
+    endif()
+  endforeach()
+endfunction()
+
 # signet_precompile(TARGET HEADER...): precompiles the common standard headers and these library headers for a target with many
 # translation units. Like the unity build, it is off with -DSIGNET_BY_ROOM=OFF, which therefore finds missing includes.
 function(signet_precompile target)

@@ -2,8 +2,12 @@
 if(NOT CMAKE_BUILD_TYPE AND PROJECT_IS_TOP_LEVEL)
   set(CMAKE_BUILD_TYPE Dev CACHE STRING "" FORCE)
 endif()
-set(CMAKE_C_FLAGS_DEV "-O1 -g1")
-set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
+if(CMAKE_BUILD_TYPE STREQUAL "Dev" AND NOT SIGNET_SANITIZE)
+  set(SIGNET_QUICK_BUILD ON)  # without debug information, and mostly without optimisation
+else()
+  set(CMAKE_C_FLAGS_DEV "-O1 -g1")
+  set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
+endif()
 
 add_library(signet_flags INTERFACE)
 target_include_directories(signet_flags INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/schema")
@@ -31,12 +35,9 @@ if(SIGNET_SANITIZE)
   set(sanitize -fsanitize=${SIGNET_SANITIZE} -fno-sanitize=null -fno-sanitize-recover=undefined)
   add_compile_options(${sanitize})
   add_link_options(${sanitize})
-elseif(CMAKE_BUILD_TYPE STREQUAL "Demo")
-  # The demo runs for a minute on loopback, and this instrumentation would lengthen the wait for its build.
-  target_compile_options(signet_flags INTERFACE -fno-stack-protector -U_GLIBCXX_ASSERTIONS -fno-asynchronous-unwind-tables)
 else()
   target_compile_options(signet_flags INTERFACE
-    -fstack-clash-protection -ftrivial-auto-var-init=zero
+    -fstack-clash-protection $<$<CXX_COMPILER_ID:GNU>:-ftrivial-auto-var-init=zero>
     $<$<CONFIG:Release,RelWithDebInfo,MinSizeRel>:-D_FORTIFY_SOURCE=3>)
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     target_compile_options(signet_flags INTERFACE -fcf-protection=full)
@@ -46,3 +47,4 @@ endif()
 if(SIGNET_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
+set(ignored "${CMAKE_TOOLCHAIN_FILE}")  # otherwise CMake warns that it is unused whenever a preset is configured again

@@ -1,11 +1,11 @@
-# signet_embed_texts(OUT_VAR file...): each text as a C++ string literal, to be included as "embedded/PATH.inc".
+# signet_embed_texts(TARGET file...): each text as a C++ string literal, which TARGET includes as "embedded/PATH.inc".
 if(CMAKE_SCRIPT_MODE_FILE)  # -DTEXT=FILE -DLITERAL=FILE -P
   file(READ "${TEXT}" text)
   file(WRITE "${LITERAL}" "R\"signet(${text})signet\"\n")
   return()
 endif()
 set(signet_embed_script "${CMAKE_CURRENT_LIST_FILE}")
-function(signet_embed_texts out_var)
+function(signet_embed_texts target)
   set(generated)
   foreach(text IN LISTS ARGN)
     file(RELATIVE_PATH relative "${PROJECT_SOURCE_DIR}" "${text}")
@@ -15,5 +15,7 @@ function(signet_embed_texts out_var)
       DEPENDS "${text}" "${signet_embed_script}" VERBATIM)
     list(APPEND generated "${literal}")
   endforeach()
-  set(${out_var} ${generated} PARENT_SCOPE)
+  # As sources of TARGET, they would make its compilation wait until all its libraries are built.
+  add_custom_target(${target}_texts DEPENDS ${generated})
+  add_dependencies(${target} ${target}_texts)
 endfunction()

@@ -18,3 +18,5 @@ if(mqtt_sources)
 endif()
 
 signet_compile_by_room(signet_messages signet_mqtt)
+signet_merge_directories(signet_messages envelope util)
+signet_merge_directories(signet_messages entries messages)

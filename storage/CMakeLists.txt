@@ -10,4 +10,7 @@ add_library(signet_setup STATIC ${setup})
 target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE signet_flags)
 
 signet_compile_by_room(signet_storage signet_setup)
+signet_merge_directories(signet_storage views apply cluster compaction files lmdb log metadata peer raft replica retention snapshot tables)
+signet_merge_directories(signet_storage backup file_bucket repair s3 seals)
+signet_merge_directories(signet_storage verification inspection)
 signet_precompile(signet_storage capnp/message.h nlohmann/json.hpp tl/expected.hpp)

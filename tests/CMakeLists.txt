@@ -1,10 +1,5 @@
 find_package(Boost 1.74 CONFIG REQUIRED COMPONENTS unit_test_framework)
 find_package(rapidcheck REQUIRED)
-# Test programs report their own source lines. Without debug information, they compile and link faster.
-if(NOT SIGNET_SANITIZE)
-  add_compile_options($<$<CONFIG:Dev>:-g0>)
-  add_link_options($<$<CONFIG:Dev>:LINKER:--strip-debug>)
-endif()
 
 # signet_add_test(NAME name COMMAND command...): add_test, with a line in test-times.txt for each run. The line has the wall, user and
 # system time in seconds, and the name. The CPU times include the processes that the test has waited for.
@@ -19,6 +14,9 @@ function(signet_add_test)
     list(PREPEND program "${GNU_TIME}" --quiet --append "--output=${PROJECT_BINARY_DIR}/test-times.txt" "--format=%e %U %S ${test_NAME}")
   endif()
   add_test(NAME ${test_NAME} COMMAND ${program} ${test_COMMAND})
+  if(CCACHE)  # tests build the manual's examples in temporary directories, and share the results through the cache
+    set_property(TEST ${test_NAME} PROPERTY ENVIRONMENT_MODIFICATION CMAKE_CXX_COMPILER_LAUNCHER=set:${CCACHE} CCACHE_BASEDIR=set:/tmp)
+  endif()
 endfunction()
 
 add_library(signet_test_main STATIC support/test_main.cpp)
@@ -45,6 +43,8 @@ function(signet_unit_tests room)
   target_compile_definitions(unit_${room} PRIVATE SIGNET_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   if(NOT room MATCHES "^(raft|replication)$")  # these play whole clusters
     target_compile_options(unit_${room} PRIVATE ${unit_test_options})
+  elseif(SIGNET_QUICK_BUILD)
+    target_compile_options(unit_${room} PRIVATE -O1)
   endif()
   if(NOT room MATCHES "^(raft|replication|storage)$")  # these have their own, below
     target_precompile_headers(unit_${room} REUSE_FROM signet_test_headers)
@@ -118,6 +118,11 @@ function(signet_only_in_full_run)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS full)
 endfunction()
 
+# signet_only_in_ci(TEST...): CI and `tools/test full` run these tests, and the default run leaves them out.
+function(signet_only_in_ci)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS extended)
+endfunction()
+
 add_subdirectory(fuzz)
 add_subdirectory(vectors)
 add_subdirectory(simulation)
@@ -140,6 +145,7 @@ if(SIGNET_TEST_HOOKS)  # without them, the simulator is not built
 endif()
 if(NOT SIGNET_SANITIZE)
   signet_add_test(NAME campaign COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/campaign.py)
+  signet_add_test(NAME skips COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/test_skips.py)
   signet_add_test(NAME tidy_cache COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/tidy_cache.py)
   set_tests_properties(tidy_cache PROPERTIES SKIP_RETURN_CODE 77)
   signet_add_test(NAME lint COMMAND ${PROJECT_SOURCE_DIR}/tools/lint ${PROJECT_BINARY_DIR} --without-tidy)

@@ -9,6 +9,7 @@ add_executable(simulation main.cpp bank.cpp bank_program.cpp bots.cpp campaign.c
   executors.cpp jobs.cpp jobs_program.cpp shop.cpp workload.cpp network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
 target_link_libraries(simulation PRIVATE signet_decisions simulation_bank_schema bot_saga_objects Lmdb::Lmdb signet_flags)
 signet_compile_by_room(simulation)
+target_compile_options(simulation PRIVATE $<$<CONFIG:Dev>:-O1>)
 
 # The slice that every run of the tests takes; campaigns of more seeds: tests/simulation/run, tools/test sim.
 set(seeds 100)
@@ -32,6 +33,7 @@ set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_
 # A harness that cannot catch a known bug is broken.
 if(NOT SIGNET_SANITIZE)
   signet_add_test(NAME simulation_catches_known_bugs COMMAND simulation --known-bugs)
-  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 900 COST 50)
-  signet_only_in_full_run(simulation_catches_known_bugs)
+  set_tests_properties(simulation_catches_known_bugs PROPERTIES TIMEOUT 1800 COST 150)
+  signet_add_test(NAME simulation_more_seeds COMMAND simulation --seeds 101..160)
+  signet_only_in_ci(simulation_catches_known_bugs simulation_more_seeds)
 endif()

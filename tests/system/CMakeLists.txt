@@ -58,6 +58,7 @@ signet_python_test(cluster javascript_cluster 120)
 # Where there is a browser; `tools/test browser` installs one.
 signet_system_test(javascript_browser 180 COMMAND "${javascript_tests}" browser)
 set_tests_properties(system_javascript_browser PROPERTIES SKIP_RETURN_CODE 77)
+signet_only_in_ci(system_javascript_browser)
 set_tests_properties(javascript system_javascript system_javascript_cluster system_javascript_browser PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The installed client library for C++. Its programs are built without sanitizers, so they cannot link such a build.
@@ -72,7 +73,7 @@ signet_python_test(private private 400)
 signet_python_test(private rotation 240)
 signet_python_test(private messenger 400)
 set_tests_properties(system_messenger PROPERTIES SKIP_RETURN_CODE 77)
-signet_only_in_full_run(system_messenger)
+signet_only_in_ci(system_messenger)
 set_tests_properties(system_javascript_private system_private system_rotation system_messenger PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 signet_system_test(javascript_queries 120 COMMAND "${javascript_tests}" system queries)
@@ -181,6 +182,7 @@ set_property(TEST system_console APPEND PROPERTY ENVIRONMENT "SIGNET_BOTS=${PROJ
 # Where there is a browser; `tools/test browser` installs one.
 signet_python_test(operation console_page 120)
 set_tests_properties(system_console_page PROPERTIES SKIP_RETURN_CODE 77)
+signet_only_in_ci(system_console_page)
 signet_python_test(operation members 300)
 signet_python_test(operation backup 300)
 signet_python_test(bucket bucket 400)

@@ -57,7 +57,7 @@ class Reader:
     def __init__(self, test, *pages):
         self.test = test
         self.root = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="signet-tutorial-")))
-        self.build = self.root / "clone/build-demo"
+        self.build = self.root / "clone/build-dev"
         self.make_clone()
         text = "".join(page.read_text() for page in pages)
         ports = sorted({MQTT, WEBSOCKET, GATEWAY_MQTT, GATEWAY_HTTP, *re.findall(r"127\.0\.0\.1:(\d+)", text)})

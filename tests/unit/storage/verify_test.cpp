@@ -355,7 +355,9 @@ BOOST_AUTO_TEST_CASE(every_edited_removed_or_added_row_of_a_view_is_found_and_na
   seeded_random random{11};
   for (std::size_t trial = 0; trial < damages(); ++trial) {
     copy_of_sample copy;
-    const auto& [where, key] = origin.replicated_keys[random.below(origin.replicated_keys.size())];
+    const auto& row = origin.replicated_keys[random.below(origin.replicated_keys.size())];
+    const auto& where = row.first;
+    const auto& key = row.second;
     auto damaged_key = key;
     const auto how = random.below(3);
     copy.change([&](write_txn& txn) {
@@ -401,8 +403,12 @@ BOOST_AUTO_TEST_CASE(two_rows_that_changed_places_are_found) {
   const auto& origin = sample::one();
   seeded_random random{12};
   for (std::size_t trial = 0; trial < damages() / 4; ++trial) {
-    const auto& [where, key] = origin.replicated_keys[random.below(origin.replicated_keys.size())];
-    const auto& [other_where, other_key] = origin.replicated_keys[random.below(origin.replicated_keys.size())];
+    const auto& row = origin.replicated_keys[random.below(origin.replicated_keys.size())];
+    const auto& where = row.first;
+    const auto& key = row.second;
+    const auto& other_row = origin.replicated_keys[random.below(origin.replicated_keys.size())];
+    const auto& other_where = other_row.first;
+    const auto& other_key = other_row.second;
     const auto left = origin.rows.at({where.name, key}), right = origin.rows.at({other_where.name, other_key});
     if (left == right)
       continue;

@@ -3,7 +3,7 @@
 The test environments have no processes, network, secrets, signatures or operator commands. The other tests in tests/system/bots check
 the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.
 
-The default test run checks all rules on a node with the Python SDK, and a sample with the others. `tools/test conformance` checks all.
+The default test run checks all rules on a node with the Python SDK, and a sample with the others. CI and `tools/test conformance` check all.
 """
 import unittest
 
