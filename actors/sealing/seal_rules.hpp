@@ -14,8 +14,6 @@ inline constexpr std::uint64_t seal_again_ms = 60'000;
 
 class seal_rules {
 public:
-  explicit seal_rules(std::uint64_t period_ms = seal_every_ms) : period_ms_{period_ms} {}
-
   enum class deed : std::uint8_t {
     nothing,
     name_key,   ///< the log does not know that this key seals
@@ -29,7 +27,7 @@ public:
   /// the next one.
   decision decide(const storage::sealing_picture& log, steady_ms now) const;
   /// A tree head has been proposed.
-  void proposed(steady_ms now) { not_before_ = now + period_ms_; }
+  void proposed(steady_ms now) { not_before_ = now + seal_every_ms; }
   /// Nothing could be signed, or the log has not taken it.
   void refused(steady_ms now) {
     not_before_ = now + seal_again_ms;
@@ -38,7 +36,6 @@ public:
   void went_well() { stopped_ = false; }
 
 private:
-  std::uint64_t period_ms_;
   steady_ms not_before_{};
   bool stopped_ = false;  ///< also if much waits
 };

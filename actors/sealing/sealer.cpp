@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/sec.hpp>
-#include <cstdlib>
 #include <spdlog/spdlog.h>
 
 namespace signet {
@@ -20,10 +19,6 @@ constexpr auto propose_timeout = 10s;
 void sealer_state::start(sealer_services services) {
   supervision::guard(self_);
   services_ = std::move(services);
-#ifdef SIGNET_TEST_HOOKS
-  if (std::getenv("SIGNET_SEAL_AT_ONCE"))  // for tests that wait for many tree heads
-    rules_ = seal_rules{0};
-#endif
   self_->send(services_.replica, watch_atom_v, caf::actor_cast<caf::actor>(self_));
 }
 

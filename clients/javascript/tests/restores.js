@@ -7,7 +7,7 @@ import { Node, peopleAt, until } from './support.js'
 
 /** A node of its own, and messengers that collect their errors. */
 export async function start(t) {
-  const node = await Node.start({ SIGNET_SEAL_AT_ONCE: '1' })
+  const node = await Node.start()
   const openAt = peopleAt(t, node, { messenger: true })
   t.after(() => node.end())
   node.deployRooms()
