@@ -9,6 +9,7 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Member, wait_for  # noqa: E402
 from operating import Operating  # noqa: E402
+from processes import poll  # noqa: E402
 
 CELLS = 24
 SECRET = "a secret that no log may show"
@@ -103,6 +104,19 @@ class Placement(Operating):
         begun = wait_for("the slow turn", lambda: self.beginnings(self.node)[before:])
         self.assertEqual(begun[0], (node.name, f"begins slow {key} (secret)"))
 
+    def new_line_reaches(self, *nodes: Member) -> bool:
+        """Runs a turn that prints a line. Returns whether that line appears once on each of the nodes."""
+        label = f"slow-{len(self.expected)}"
+        self.send("alice", "mill", f"{label} 0")
+        self.expect(label, 0)
+        self.check_replies()
+
+        def logs_agree() -> bool:
+            logs = [[each for each in self.beginnings(node) if f" {label} " in each[1]] for node in nodes]
+            return all(len(log) == 1 and log == logs[0] for log in logs)
+
+        return bool(poll(logs_agree, 10))
+
     def runs_during_stop(self, stops_leader: bool) -> int:
         """Stops a node while it executes a turn, and starts it again. Returns how often that turn has begun."""
         self.wait_for_hosts(*self.cluster.members)
@@ -138,7 +152,8 @@ class Placement(Operating):
         self.begin_slow_turn(follower)
         follower.kill()
         self.check_replies()
-        wait_for("the leader's log on another node", lambda: self.beginnings(other) == self.beginnings(self.node))
+        # Lines that a leader has not forwarded when it loses its term stay on that node, so this gets three attempts.
+        self.assertTrue(any(self.new_line_reaches(self.node, other) for _ in range(3)), "the logs differ")
 
         follower.start(BOT_MILL__SERVICE="another one")
         wait_for("the reason", lambda: "BOT_ variables" in self.executors(other)[follower.name]["reason"])
