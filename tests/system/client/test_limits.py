@@ -22,7 +22,7 @@ def closed_by_the_node(client, timeout):
         return False
 
 
-class SlowReaders(World):
+class SlowReading(World):
     settings = {"limits.output_buffer_bytes": 524_288}
 
     def setUp(self):
@@ -48,6 +48,8 @@ class SlowReaders(World):
         got = [int(m["content"][:6]) for m in reader.messages(count, timeout=60)]
         self.assertEqual(got, list(range(count)))
 
+
+class SlowReaders(SlowReading):
     def test_answers_that_are_not_read_fill_the_buffer_and_end_the_connection(self):
         bob = self.person(profile=bytes(7_500))
         reader = self.slow(bob, 1)
@@ -68,6 +70,10 @@ class SlowReaders(World):
         from signet_client import capnp
         return capnp.encode(envelope.IDENTITY_REQUEST, {"correlation": correlation, "which": "byPermalink",
                                                         "byPermalink": who.permalink})
+
+
+class StalledReaders(SlowReading):
+    settings = {**SlowReading.settings, "test.output_stalled_ms": 5_000}
 
     def test_deliveries_that_are_not_read_end_the_connection_after_a_while_and_none_is_lost(self):
         bob = self.person()

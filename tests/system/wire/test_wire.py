@@ -320,7 +320,7 @@ class BeforeLogin(unittest.TestCase):
             self.assertEqual(wire.said.split()[1], answer, name)
 
     def test_what_is_tried_is_named_in_the_log_and_the_node_lives(self):
-        with Node() as node:
+        with Node({"test.proof_ms": 3_000}) as node:
             bad_flags = enhanced(self.known).replace(b"MQTT\x05\x02", b"MQTT\x05\x03")
             Wire(node.ports["mqtt"]).send(bad_flags).to_the_end()
             Wire(node.ports["mqtt"]).send(mqtt.connect(4, "x", username="00" * 32, password="A" * 200)).to_the_end()
