@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace signet::cli {
@@ -13,6 +14,12 @@ constexpr std::string_view production_flaw() {
 #else
   return {};
 #endif
+}
+
+/// What to tell an operator about that flaw. It is empty if the program has none.
+inline std::string production_warning() {
+  const std::string flaw{production_flaw()};
+  return flaw.empty() ? "" : "this program " + flaw + "; for production, use tools/build or the Debian package";
 }
 
 } // namespace signet::cli

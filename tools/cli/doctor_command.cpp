@@ -4,6 +4,7 @@
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
 #include "tools/cli/bot_program.hpp"
+#include "tools/cli/build_kind.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/doctor/bucket_checks.hpp"
 #include "tools/cli/doctor/facts.hpp"
@@ -78,6 +79,8 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
   facts->bot_sandbox = try_sandbox();
   facts->libraft = find_libraft();
   auto found = examine(settings, *facts);
+  if (const auto warning = production_warning(); !flags.config.empty() && !warning.empty())
+    found.push_back({severity::warning, "build", warning});
   add_bucket_findings({settings, *facts, encrypted_by, flags.bucket.empty() || !flags.config.empty()}, flags, found);
   const auto count = [&](severity how) { return std::count_if(found.begin(), found.end(), [&](const finding& each) { return each.how == how; }); };
   const auto problems = count(severity::problem), warnings = count(severity::warning);

@@ -94,8 +94,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     tell_each_refusal();
   for (const auto& each : settings_warnings(settings))
     spdlog::warn("setting_doubtful what=\"{}\"", each);
-  if (const auto flaw = production_flaw(); !dev && !flaw.empty())
-    spdlog::warn("build_not_for_production what=\"this program {}; for production, use tools/build or the Debian package\"", flaw);
+  if (const auto warning = production_warning(); !dev && !warning.empty())
+    spdlog::warn("build_not_for_production what=\"{}\"", warning);
   bool stopped = false;
   auto started = dev ? node::start(settings, options) : start_whole(settings, options, stopped);
   if (stopped)
@@ -144,7 +144,7 @@ int run_node(const node_settings& settings, const node_options& options, const c
       std::cout << "  bot " << name << " is " << who.get<std::string>() << "\n";
     if (with_gateway)
       std::cout << "  next, in another terminal:  signet gateway add sensor1 --allow echo\n";
-    else if (dev)
+    else if (dev && settings.echo_bot)
       std::cout << "  next, in another terminal:  signet id new alice   signet send --as alice --to echo \"hello\"   "
                    "signet inbox --as alice\n";
     std::cout.flush();

@@ -16,6 +16,8 @@ class WithTestHooks(unittest.TestCase):
     def test_a_node_from_a_configuration_file_warns_and_a_development_node_does_not(self):
         with Cluster("a") as cluster:
             self.assertRegex(cluster.leader().words(), "build_not_for_production.*contains test hooks")
+            examined = cluster.signet("doctor", "--config", cluster.conf, "--name", "a", check=False)
+            self.assertRegex(examined.stdout, "warning +build +this program contains test hooks")
         with Node() as node:
             self.assertNotIn("build_not_for_production", node.words())
 
