@@ -9,10 +9,12 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import tempfile
 
+UNIT_TEST_GROUPS = pathlib.Path("tests/CMakeLists.txt")
 FLAGS = [
     "-std=c++20",
     "-w",
@@ -28,11 +30,19 @@ FLAGS = [
 ]
 
 
+def groups_of_unit_tests() -> dict[str, str]:
+    """Maps each unit test that the build compiles together with others to the name of its group."""
+    declared = re.findall(r"^signet_compile_together\((\w+) ([^)]+)\)", UNIT_TEST_GROUPS.read_text(), re.M)
+    return {f"tests/unit/{module}/{name}_test.cpp": names for module, names in declared for name in names.split()}
+
+
 def units_of(files: list[str]) -> list[list[str]]:
-    """A directory is read as one file, as the build does it, because most of the time goes into headers."""
+    """Files that the build compiles as one are read as one, because most of the time goes into headers."""
+    groups = groups_of_unit_tests()
     units = collections.defaultdict(list)
     for file in files:
-        units[file if file.startswith(("tests/unit/", "tests/fuzz/")) else os.path.dirname(file)].append(file)
+        is_test = file.startswith(("tests/unit/", "tests/fuzz/"))
+        units[groups.get(file, file) if is_test else os.path.dirname(file)].append(file)
     return sorted(units.values(), key=len, reverse=True)
 
 
