@@ -10,7 +10,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "client")]
 from cluster_bots import bot, deploy
 from cluster import Cluster, wait_for
 from signet_client.client import ROLES, Client
-from signet_client.envelope import Batch, Identity
+from signet_client.envelope import STORED, Batch, Identity
 
 
 class Person:
@@ -27,7 +27,7 @@ class Person:
 
     def says(self, *texts):
         receipt, _ = self.client.send(Batch(self.client.key, [self.lane.next(text.encode()) for text in texts]))
-        assert {o["code"] for o in receipt["outcomes"]} == {"accepted"}
+        assert [o["code"] in STORED for o in receipt["outcomes"]] == [True] * len(texts), receipt
 
     def hears(self, count=1):
         return [m["content"].decode() for m in self.client.messages(count, timeout=60)]

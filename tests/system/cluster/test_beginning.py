@@ -12,7 +12,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from cluster import Cluster, wait_for  # noqa: E402
 from node import Node  # noqa: E402
 from talking import Talking  # noqa: E402
-from visitors import batch, codes  # noqa: E402
+from visitors import batch, count_stored  # noqa: E402
 
 
 class Folding(Talking):
@@ -114,7 +114,7 @@ class ThreeNodes(Folding):
         with concurrent.futures.ThreadPoolExecutor() as beside:
             done = beside.submit(self.signet, "compact", "--data", leader.data, "--json")
             while not done.done() or sent % 10 != 9:
-                self.assertEqual(codes(author.send(batch(author, lane, b"meanwhile"))), ["accepted"])
+                self.assertEqual(count_stored(author.send(batch(author, lane, b"meanwhile"))), 1)
                 sent += 1
         self.assertEqual(len(reader.messages(sent)), sent)
         sizes = json.loads(done.result().stdout)

@@ -40,7 +40,7 @@ class ThreeNodes(unittest.TestCase):
         """One batch, all of it accepted. Returns the log indexes."""
         receipt, ack = client.send(Batch(self.alice.devices[0], [lane.next(text.encode()) for text in texts]))
         self.assertEqual(receipt["problem"], "")
-        self.assertEqual({outcome["code"] for outcome in receipt["outcomes"]}, {"accepted"})
+        self.assertEqual([outcome["code"] in envelope.STORED for outcome in receipt["outcomes"]], [True] * len(texts), receipt)
         self.assertEqual(ack["code"], 0)
         return [outcome["index"] for outcome in receipt["outcomes"]]
 

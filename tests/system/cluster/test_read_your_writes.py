@@ -24,7 +24,7 @@ class SlowApply(Visited):
 
             def send():
                 (outcome,) = client.send(batch(client, lane, b"text"))[0]["outcomes"]
-                self.assertEqual(outcome["code"], "accepted")
+                self.assertIn(outcome["code"], ("accepted", "duplicate"))
                 return outcome["index"]
 
             def back_up(name: str) -> int:

@@ -16,7 +16,7 @@ from cluster import Cluster, wait_for  # noqa: E402
 from forensics import count_marks  # noqa: E402
 from node import Node, javascript  # noqa: E402
 from talking import Talking  # noqa: E402
-from visitors import batch, codes  # noqa: E402
+from visitors import batch, count_stored  # noqa: E402
 
 MARK = "mark-7f3a91"
 PROFILE = """
@@ -109,9 +109,7 @@ class ThreeNodes(Talking):
         lanes = [author.lane(bytes.fromhex(each)) for each in lives]
         for _ in range(load * 25):
             for lane in lanes:
-                self.assertEqual(
-                    codes(author.send(batch(author, lane, *[MARK.encode().ljust(256)] * 4))), ["accepted"] * 4
-                )
+                self.assertEqual(count_stored(author.send(batch(author, lane, *[MARK.encode().ljust(256)] * 4))), 4)
             reader.drain(0.04)
         wait_for("the first ones are gone", lambda: all(each.get("gone") for each in stored(self.node)[:8]))
         for node in self.cluster.members:

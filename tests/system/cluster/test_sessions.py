@@ -65,7 +65,7 @@ class Sessions(unittest.TestCase):
 
     def send(self, client, lane, *texts):
         receipt, ack = client.send(Batch(client.key, [lane.next(text.encode()) for text in texts]))
-        self.assertEqual({o["code"] for o in receipt["outcomes"]}, {"accepted"})
+        self.assertEqual([o["code"] in envelope.STORED for o in receipt["outcomes"]], [True] * len(texts), receipt)
         self.assertEqual(ack["code"], 0)
 
     def closed(self, client, timeout=20):

@@ -36,7 +36,7 @@ class Load(threading.Thread):
                 first = self.lane.n + 1
                 outcomes = self.send([self.lane.next(b"message %d" % (first + i)) for i in range(5)])
                 for number, outcome in enumerate(outcomes, first):
-                    assert outcome["code"] == "accepted", outcome
+                    assert outcome["code"] in envelope.STORED, outcome
                     self.accepted[number] = outcome["index"]
         except (Closed, Timeout, OSError):
             pass

@@ -12,7 +12,7 @@ from cluster import AdminConnection, Cluster, wait_for
 from signet_client import envelope, mqtt
 from signet_client.client import FILE, METRICS, ROLES, SEAL, STATUS
 from signet_client.files import File
-from visitors import Visited, batch, codes
+from visitors import Visited, batch, codes, count_stored
 
 BACKGROUND = [
     "files",
@@ -90,7 +90,7 @@ class Supervision(Visited):
         def write_messages():
             lane = writer.lane(writer.identity.permalink)
             while not is_over.is_set():
-                self.assertEqual(codes(writer.send(batch(writer, lane, b"load"))), ["accepted"])
+                self.assertEqual(count_stored(writer.send(batch(writer, lane, b"load"))), 1)
                 self.assertEqual(len(writer.messages(1)), 1)
             return lane
 
@@ -99,7 +99,7 @@ class Supervision(Visited):
             while not is_over.is_set():
                 file = self.upload(uploader, 50_000 + lane.n)
                 body = lane.next(file.card().encode(), kind="signet.file", cargo={"file": bytes.fromhex(file.id)})
-                self.assertEqual(codes(uploader.send(envelope.Batch(uploader.key, [body]))), ["accepted"])
+                self.assertEqual(count_stored(uploader.send(envelope.Batch(uploader.key, [body]))), 1)
                 self.assertEqual([int(each["content"]) for each in uploader.messages(1, 120)], [file.size])
             return lane
 

@@ -35,3 +35,7 @@ def batch(client, lane, *contents):
 
 def codes(sent):
     return [each["code"] for each in sent[0]["outcomes"]]
+
+
+def count_stored(sent):
+    return sum(code in envelope.STORED for code in codes(sent))

@@ -51,6 +51,8 @@ REQUEST = Layout(2, {"explicitAcks": (2, "?"), "deliverFrom": (8, "Q")}, {"renew
 OUTCOMES = ["malformed", "accepted", "duplicate", "fork", "gap", "notForHere", "revokedKey", "wrongKeyPurpose",
             "tooLarge", "rateLimited", "badSignature", "fileMissing", "objectFork"]
 PURPOSES = ["update", "sign", "encrypt"]
+# The outcomes of a message that is in the log. After an election, even its first receipt can say "duplicate".
+STORED = frozenset({"accepted", "duplicate"})
 
 
 class Refused(Exception):
