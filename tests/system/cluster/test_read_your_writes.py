@@ -8,6 +8,7 @@ import unittest
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
 from cluster import Cluster
+from signet_client.envelope import STORED
 from visitors import Visited, batch
 
 
@@ -24,7 +25,7 @@ class SlowApply(Visited):
 
             def send():
                 (outcome,) = client.send(batch(client, lane, b"text"))[0]["outcomes"]
-                self.assertIn(outcome["code"], ("accepted", "duplicate"))
+                self.assertIn(outcome["code"], STORED)
                 return outcome["index"]
 
             def back_up(name: str) -> int:
