@@ -6,7 +6,7 @@ target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp
-  journal_json.cpp invocation_rules.cpp)
+  journal_json.cpp invocation_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
 target_include_directories(signet_bot_turn PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_bot_turn PUBLIC signet_bytes
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
@@ -43,8 +43,4 @@ target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERF
 add_library(Signet::bot_module ALIAS signet_bot_module)
 
 signet_compile_by_room(signet_bot_turn)
-# Schedules are a separate object of the archive, so that bot programs, which never compute them, do not contain them.
-set(schedule_sources schedule.cpp cron_rule.cpp time_zone.cpp)
-target_sources(signet_bot_turn PRIVATE ${schedule_sources})
-set_source_files_properties(${schedule_sources} PROPERTIES UNITY_GROUP schedule)
 signet_precompile(signet_bot capnp/dynamic.h nlohmann/json.hpp)

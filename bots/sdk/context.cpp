@@ -1,5 +1,6 @@
 #include "context_parts.hpp"
 #include "json_fields.hpp"
+#include "schedule.hpp"
 #include "signet/witness.hpp"
 
 #include <algorithm>
@@ -23,9 +24,15 @@ void need_timer_handler(const context::parts& turn, std::string_view name) {
     throw error{"this bot has no on_timer for \"" + std::string{name} + "\""};
 }
 
-/// The node checks the rule, because it has the time zones.
+/// The node computes the times. The rule is checked here too, so that the handler can catch the error.
 void repeat(context::parts& turn, std::string_view name, recurrence rule, std::string_view payload) {
   need_timer_handler(turn, name);
+  try {
+    const unwitnessed allowed;  // a loaded zone outlives the turn
+    next_run(rule, turn.request.now, turn.request.now);
+  } catch (const std::invalid_argument& why) {
+    throw error{why.what()};
+  }
   add(turn.result, turn.result.timers, timer_change{std::string{name}, std::nullopt, to_bytes(as_bytes(payload)), std::move(rule)});
 }
 

@@ -15,7 +15,6 @@ namespace {
 
 using yearly_transition = time_zone::yearly_transition;
 
-constexpr std::string_view zone_directory = "/usr/share/zoneinfo";
 constexpr std::size_t zone_name_max = 64, zone_file_max = 64 * 1024;
 constexpr std::int64_t end_of_time = std::numeric_limits<std::int64_t>::max();
 
@@ -168,6 +167,18 @@ std::optional<time_zone> read_zone(const std::filesystem::path& path) {
   return time_zone::parse(as_bytes(content));
 }
 
+/// Browsers report older names such as Asia/Calcutta. Debian 13 has no files for them, but its tzdata.zi has a line
+/// "L TARGET NAME" for each.
+std::filesystem::path find_zone_file(const std::filesystem::path& directory, const std::string& name) {
+  if (std::error_code ignored; std::filesystem::exists(directory / name, ignored))
+    return directory / name;
+  std::ifstream index{directory / "tzdata.zi"};
+  for (std::string line; std::getline(index, line);)
+    if (line.starts_with("L ") && line.ends_with(" " + name))
+      return directory / line.substr(2, line.find(' ', 2) - 2);
+  return directory / name;
+}
+
 } // namespace
 
 std::optional<time_zone> time_zone::parse(bytes_view file) {
@@ -201,28 +212,32 @@ std::optional<time_zone> time_zone::parse(bytes_view file) {
   return zone;
 }
 
-std::shared_ptr<const time_zone> time_zone::load(const std::string& name) {
+std::shared_ptr<const time_zone> time_zone::load(const std::string& name, std::string_view directory) {
   if (name.empty() || name == "UTC")
     return std::make_shared<time_zone>();
   if (!is_zone_name(name))
     throw std::invalid_argument{"invalid time zone name; use an IANA name such as \"Europe/Berlin\""};
 
   struct loaded_zone {
+    std::filesystem::path file;
     std::filesystem::file_time_type modified;
     std::shared_ptr<const time_zone> zone;
   };
   static std::mutex mutex;
-  static std::map<std::string, loaded_zone> loaded; // It has at most one entry for each file of the database.
+  static std::map<std::string, loaded_zone> loaded; // It has at most one entry for each name in the database.
 
-  const auto path = std::filesystem::path{zone_directory} / name;
+  const auto key = std::string{directory} + "/" + name;
   std::error_code ignored;
-  const auto modified = std::filesystem::last_write_time(path, ignored);
   const std::scoped_lock lock{mutex};
   // An update of tzdata takes effect without a restart. While the file cannot be read, the loaded zone stays in use.
-  if (const auto known = loaded.find(name); known == loaded.end() || known->second.modified != modified)
-    if (auto zone = read_zone(path))
-      loaded[name] = {modified, std::make_shared<time_zone>(std::move(*zone))};
-  if (const auto known = loaded.find(name); known != loaded.end())
+  auto known = loaded.find(key);
+  if (known == loaded.end() || known->second.modified != last_write_time(known->second.file, ignored)) {
+    const auto file = find_zone_file(directory, name);
+    const auto modified = last_write_time(file, ignored);
+    if (const auto zone = read_zone(file))
+      known = loaded.insert_or_assign(key, loaded_zone{file, modified, std::make_shared<time_zone>(*zone)}).first;
+  }
+  if (known != loaded.end())
     return known->second.zone;
   throw std::invalid_argument{"unknown time zone \"" + name +
                               "\"; use an IANA name such as \"Europe/Berlin\", and check that tzdata is installed"};

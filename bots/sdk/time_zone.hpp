@@ -22,7 +22,8 @@ public:
   static std::optional<time_zone> parse(bytes_view file);
 
   /// Thread-safe. An empty name means UTC. Throws std::invalid_argument if there is no such zone.
-  static std::shared_ptr<const time_zone> load(const std::string& name);
+  static std::shared_ptr<const time_zone> load(const std::string& name,
+                                               std::string_view directory = "/usr/share/zoneinfo");
 
   /// `time` is in the years 1900 to 20000.
   period period_at(std::int64_t time) const;

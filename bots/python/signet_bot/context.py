@@ -88,18 +88,23 @@ class Context(Messages):
     def every(self, name: str, interval_ms: float, text: str | bytes = "") -> None:
         """Like `remind`, but the timer recurs at an interval of at least a second. Missed runs are combined into one."""
         self._need_workflows("c.every")
-        self._need_timer_handler(name)
-        self._timers.append({"name": name, "every_ms": max(0, _milliseconds(interval_ms)), **write_bytes(text, "text")})
+        self._set_schedule(name, {"every_ms": max(0, _milliseconds(interval_ms))}, text)
 
     def cron(self, name: str, rule: str, zone: str = "UTC", text: str | bytes = "") -> None:
-        """Like `every`, with a rule such as "0 3 * * 1-5" in an IANA time zone."""
+        """Like `every`, with a rule such as "0 3 * * 1-5" in an IANA time zone. Raises Error if either is invalid."""
         self._need_workflows("c.cron")
-        self._need_timer_handler(name)
-        self._timers.append({"name": name, "cron": rule, "zone": zone, **write_bytes(text, "text")})
+        self._set_schedule(name, {"cron": rule, "zone": zone or ""}, text)
 
-    def _need_timer_handler(self, name: str) -> None:
+    def _set_schedule(self, name: str, schedule: Json, text: str | bytes) -> None:
+        from .schedules import next_run  # most bots do not need to pay for this import
+
         if f"timer:{name}" not in self._handled and "timer:" not in self._handled:
             raise Error(f'there is no handler for this timer; declare one with on("timer:{name}")')
+        try:
+            next_run(schedule, self.now_ms, self.now_ms)
+        except ValueError as why:
+            raise Error(str(why)) from None
+        self._timers.append({"name": name, **schedule, **write_bytes(text, "text")})
 
     def _address(self, kind: str, key: Any) -> Json:
         bot, _, kind = kind.rpartition("/")

@@ -8,9 +8,9 @@ from typing import Any
 
 import signet_bot
 from signet_bot import CALL_TIMER
+from signet_bot.schedules import next_run
 
 from .records import Conversation, Invocation, Json, Letter, Task, id_of
-from .schedules import next_run
 
 CANCELLATION: Json = {"kind": "refusal", "cancelled": True, "type": "text", "text": "The invocation was cancelled."}
 MESSAGE_FIELDS = {"to", "audience", "type", "content_type", "thread", "reply_to", "text", "base64", "file", "version"}

@@ -312,8 +312,8 @@ public:
   /// Calls on_timer(name) at this interval, of at least a second, until cancel(name) or another timer of that name ends
   /// it. Missed runs are combined into one.
   void every(std::string_view name, milliseconds interval, std::string_view payload = {});
-  /// The same by a cron rule of five fields, such as "0 3 * * 1-5", in a time zone such as "Europe/Berlin". The turn
-  /// fails if the rule or the zone is invalid.
+  /// The same by a cron rule of five fields, such as "0 3 * * 1-5", in a time zone such as "Europe/Berlin". Throws
+  /// error if the rule or the zone is invalid.
   void cron(std::string_view name, std::string_view rule, std::string_view zone = "UTC", std::string_view payload = {});
   /// Of a timer. No effect if there is none.
   void cancel(std::string_view name);

@@ -10,6 +10,7 @@ import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
+import { checkSchedule } from './schedule.js'
 import { Table } from './table.js'
 import { toMilliseconds } from './values.js'
 import { Call, Wait, type Results } from './wait.js'
@@ -241,7 +242,7 @@ export class Context<State = unknown> {
     this.#setTimer({ name, every_ms: Math.max(0, toMilliseconds(interval)), ...writeContent(payload) })
   }
 
-  /** Sets a recurring timer with a cron rule of five fields, in a time zone such as "Europe/Berlin". */
+  /** Sets a recurring timer with a cron rule, in a zone such as "Europe/Berlin". Throws a BotError if either is invalid. */
   cron(name: string, rule: string, zone = 'UTC', payload: Body = ''): void {
     this.#setTimer({ name, cron: rule, zone, ...writeContent(payload) })
   }
@@ -250,6 +251,7 @@ export class Context<State = unknown> {
     const { handled, changes, now } = this.#execution
     if (!now.query && !handled.includes(`timer:${timer.name}`) && !handled.includes('timer:'))
       throw new BotError(`there is no handler for this timer; declare one with on('timer:${timer.name}', …)`)
+    if (timer.due_ms === undefined) checkSchedule(timer, this.now)
     changes.timers.push(timer)
   }
 

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { test } from 'node:test'
 import type { TimerChange } from '../src/protocol.js'
-import { nextRun } from '../src/testing/schedule.js'
+import { BotError } from 'signet-bot'
+import { nextRun } from '../src/schedule.js'
+import { isInstalledZone } from '../src/zone-files.js'
 
 const vectors: {
   schedules: (TimerChange & { previous?: string; now: string; runs: string[] })[]
@@ -21,5 +24,14 @@ test('schedules run at the same times as on a node', () => {
 })
 
 test('invalid schedules are rejected', () => {
-  for (const rule of vectors.invalid) assert.throws(() => nextRun(rule, 0, 0), RangeError, JSON.stringify(rule))
+  for (const rule of vectors.invalid) assert.throws(() => nextRun(rule, 0, 0), BotError, JSON.stringify(rule))
+})
+
+test('a zone without a file is found through its link', (t) => {
+  const directory = mkdtempSync(`${tmpdir()}/signet-test-`)
+  t.after(() => rmSync(directory, { recursive: true }))
+  copyFileSync('/usr/share/zoneinfo/Asia/Kolkata', `${directory}/Current`)
+  writeFileSync(`${directory}/tzdata.zi`, 'L Missing Former_Name\nL Current Former\n')
+  const found = ['Current', 'Former', 'Former_Name', 'Form'].filter((name) => isInstalledZone(name, directory))
+  assert.deepEqual(found, ['Current', 'Former'])
 })

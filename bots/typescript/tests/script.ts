@@ -27,10 +27,12 @@ type Verbs = Record<string, (...values: never[]) => unknown>
 export async function runScript(c: Context<Notes>, release: string, text: string): Promise<void> {
   const script = { c, release, last: '' }
   const verbs: Verbs = { ...messageVerbs(script), ...dataVerbs(script), ...inputVerbs(script), ...waitVerbs(script) }
-  for (const [verb, ...values] of expand(JSON.parse(text), release)) {
+  const take = async ([verb, ...values]: Step): Promise<void> => {
     const action = verbs[verb] as (...values: unknown[]) => unknown
     script.last = String((await action(...(values.length > 0 ? values : [script.last]))) ?? script.last)
   }
+  verbs.catch = (step: Step) => take(step).catch((why) => (why instanceof BotError ? why.message : Promise.reject(why)))
+  for (const step of expand(JSON.parse(text), release)) await take(step)
 }
 
 interface Script {

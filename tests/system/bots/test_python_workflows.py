@@ -4,17 +4,20 @@ import contextlib
 import datetime
 import json
 import pathlib
+import shutil
 import sys
+import tempfile
 import unittest
 import warnings
+import zoneinfo
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(SOURCE / "bots/python"))
 import saga
 import signet_bot
 from bot_process import request
+from signet_bot.schedules import next_run
 from signet_testing import World
-from signet_testing.schedules import next_run
 
 
 def make_bot(handler):
@@ -303,6 +306,16 @@ class Schedules(unittest.TestCase):
                 for expected in case["runs"]:
                     previous = now = next_run(case, previous, now)
                     self.assertEqual(now, time_ms(expected))
+
+    def test_a_zone_without_a_file_is_found_through_its_link(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy("/usr/share/zoneinfo/Asia/Kolkata", directory / "Current")
+        (directory / "tzdata.zi").write_text("L Missing Former_Name\nL Current Former\n")
+        self.addCleanup(zoneinfo.reset_tzpath)
+        zoneinfo.reset_tzpath([directory])
+        self.assertEqual(next_run({"cron": "30 6 * * *", "zone": "Former"}, 0, 0), 3_600_000)
+        for zone in "Former_Name", "Form":
+            self.assertRaisesRegex(ValueError, f'zone "{zone}"', next_run, {"cron": "@daily", "zone": zone}, 0, 0)
 
     def test_invalid_schedules_are_refused(self):
         for case in self.vectors["invalid"]:

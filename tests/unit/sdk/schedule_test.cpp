@@ -1,5 +1,6 @@
 // The times of recurring timers.
 #include "schedule.hpp"
+#include "tests/support/scratch_directory.hpp"
 #include "time_zone.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -146,6 +147,16 @@ BOOST_AUTO_TEST_CASE(an_error_names_the_input_and_the_problem) {
   BOOST_TEST(error_of({.cron = "0 0 30 2 *"}) == R"(invalid cron rule "0 0 30 2 *": it never matches)");
   BOOST_TEST(error_of({.cron = "@daily", .zone = "Europe/Bonn"}).starts_with(R"(unknown time zone "Europe/Bonn")"));
   BOOST_TEST(error_of({.cron = "0 0 * * \xff"}).ends_with("printable ASCII characters"));
+}
+
+BOOST_AUTO_TEST_CASE(a_zone_without_a_file_is_found_through_its_link) {
+  const testing::scratch_directory scratch;
+  const auto directory = scratch.path().string();
+  std::filesystem::copy_file("/usr/share/zoneinfo/Asia/Kolkata", directory + "/Current");
+  std::ofstream{directory + "/tzdata.zi"} << "L Missing Former_Name\nL Current Former\n";
+  BOOST_TEST(time_zone::load("Former", directory)->period_at(0).offset == 330 * 60);
+  for (const char* name : {"Former_Name", "Name", "Form"})
+    BOOST_CHECK_THROW(time_zone::load(name, directory), std::invalid_argument);
 }
 
 BOOST_AUTO_TEST_CASE(a_zone_name_is_never_a_path_of_its_own) {

@@ -5,7 +5,7 @@ import type { Mail, Outgoing, Row, TimerChange, TurnRequest, TurnResult } from '
 import { Cluster } from './cluster.js'
 import { post } from './mail.js'
 import type { Actor, Task } from './model.js'
-import { nextRun } from './schedule.js'
+import { nextRun } from '../schedule.js'
 
 const SEAL_DELAY = 2_000
 

@@ -132,6 +132,16 @@ bool use_inputs(context& c, const std::string& verb, const std::string& text, co
   return true;
 }
 
+void take_step(context& c, const json& step, script& run);
+
+void catch_error(context& c, const json& step, script& run) {
+  try {
+    take_step(c, step, run);
+  } catch (const error& why) {
+    run.last = why.what();
+  }
+}
+
 void take_step(context& c, const json& step, script& run) {
   const std::string verb = step[0];
   const auto text = step.size() > 1 && step[1].is_string() ? step[1].get<std::string>() : run.last;
@@ -150,6 +160,8 @@ void take_step(context& c, const json& step, script& run) {
     std::cerr << text + "\n";
   else if (verb == "refuse")
     c.refuse(text);
+  else if (verb == "catch")
+    catch_error(c, step[1], run);
   else if (verb == "fail")
     throw error{text};
   else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) &&

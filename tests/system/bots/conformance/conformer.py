@@ -5,6 +5,7 @@
     tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal,
                                             within_ms (of a call), after_ms (of a tell)
     print TEXT                              writes a line to the bot's log
+    catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
@@ -119,6 +120,12 @@ class Script(WorkflowSteps):
 
     def do_fail(self, error):
         raise signet_bot.Error(error)
+
+    def do_catch(self, step):
+        try:
+            self.take(*step)
+        except signet_bot.Error as why:
+            return str(why)
 
     # --- state and rows
 

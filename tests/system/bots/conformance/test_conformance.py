@@ -16,6 +16,7 @@ from delivery_rules import DeliveryRules
 from effect_rules import EffectRules
 from environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
 from erasure_rules import ErasureRules
+from mistake_rules import MistakeRules
 from node_rules import NodeRules
 from query_rules import QueryRules
 from release_rules import ReleaseRules
@@ -29,7 +30,7 @@ class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules
     pass
 
 
-class Rules(TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, WorkflowRules):
+class Rules(TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, MistakeRules, WorkflowRules):
     pass
 
 

@@ -1,6 +1,8 @@
 // When a recurring timer is due: docs/workflows.md. tests/vectors/schedules.json has the cases that the node passes too.
-import type { TimerChange } from '../protocol.js'
 import { invalidRule, parseCron, type CronRule } from './cron.js'
+import { BotError } from './errors.js'
+import type { TimerChange } from './protocol.js'
+import { hasZoneFiles, isInstalledZone, isZoneName } from './zone-files.js'
 
 const MINUTE = 60_000
 const DAY = 86_400_000
@@ -11,7 +13,21 @@ const SEARCH_SPAN = 41 * YEAR
 /** Gives the difference between local time and UTC at an instant. */
 type Zone = (time: number) => number
 
-const zones = new Map<string, Zone>()
+const zones = new Map<string, Zone>([['UTC', () => 0]])
+
+/** Throws a BotError for a schedule that a node would refuse. */
+export function checkSchedule({ zone, ...rule }: Omit<TimerChange, 'name'>, now: number): void {
+  nextRun(rule, now, now)
+  if (!zone || zone === 'UTC') return
+  if (!isZoneName(zone)) throw new BotError('invalid time zone name; use an IANA name such as "Europe/Berlin"')
+  const isKnown = hasZoneFiles() ? isInstalledZone(zone) : makeFormat(zone) !== undefined
+  if (!isKnown) throw unknownZone(zone)
+}
+
+function unknownZone(name: string): BotError {
+  const advice = 'use an IANA name such as "Europe/Berlin", and check that tzdata is installed'
+  return new BotError(`unknown time zone "${name}"; ${advice}`)
+}
 
 /** Returns the first run after `now`. `previous` is when the last run was due, or `now` for a new timer. */
 export function nextRun(
@@ -22,7 +38,7 @@ export function nextRun(
   const after = Math.max(previous, now)
   if (cron !== undefined) return nextMatch(cron, findZone(zone || 'UTC'), after)
   if (every_ms < 1000 || every_ms > 100 * YEAR)
-    throw new RangeError('a recurring timer needs a cron rule, or an interval from 1 second to 100 years')
+    throw new BotError('a recurring timer needs a cron rule, or an interval from 1 second to 100 years')
   return after + every_ms - ((after - previous) % every_ms)
 }
 
@@ -67,7 +83,7 @@ function findZone(name: string): Zone {
 
 function loadZone(timeZone: string): Zone {
   const format = makeFormat(timeZone)
-  if (!format) throw new RangeError(`unknown time zone "${timeZone}"; use a name such as Europe/Berlin`)
+  if (!format) throw unknownZone(timeZone)
   return (time) => {
     const [, sign = '+', hours = 0, minutes = 0] = /GMT([+-])(\d+):(\d+)/.exec(format.format(time)) ?? []
     return (sign === '+' ? 1 : -1) * (Number(hours) * 60 + Number(minutes)) * MINUTE
@@ -76,7 +92,7 @@ function loadZone(timeZone: string): Zone {
 
 /** Intl also accepts offsets and names in lower case, which the node does not. */
 function makeFormat(timeZone: string): Intl.DateTimeFormat | undefined {
-  if (!timeZone.split('/').every((part) => /^[A-Z]/.test(part))) return undefined
+  if (!isZoneName(timeZone)) return undefined
   try {
     return new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })
   } catch {

@@ -2,11 +2,12 @@
 from __future__ import annotations
 
 import datetime
+import pathlib
 import re
 import zoneinfo
 from typing import Iterator, NamedTuple
 
-from .records import Json
+from .protocol import Json
 
 DAY = datetime.timedelta(days=1)
 INTERVAL_MIN_MS, INTERVAL_MAX_MS = 1_000, 100 * 366 * 86_400_000
@@ -64,8 +65,6 @@ FIELDS = (
 
 class CronRule:
     def __init__(self, text: str, zone: datetime.tzinfo) -> None:
-        if not re.fullmatch("[\t -~]{0,256}", text):
-            raise ValueError("use at most 256 printable ASCII characters")
         words = SHORTHANDS.get(text.strip().lower(), text.lower()).split()
         if len(words) != len(FIELDS):
             raise ValueError(f"write five fields, or one of {', '.join(SHORTHANDS)}")
@@ -114,13 +113,24 @@ class CronRule:
         return abs(self._local(second + 86_400) - self._local(second - 86_400) - 2 * DAY)
 
 
+def _resolve_link(name: str) -> str:
+    """Browsers report older names such as Asia/Calcutta. Debian 13 has no files for them, but lists them in tzdata.zi."""
+    for directory in map(pathlib.Path, zoneinfo.TZPATH):
+        if (directory / name).exists():
+            break
+        if (index := directory / "tzdata.zi").exists():
+            if link := re.search(rf"^L (\S+) {re.escape(name)}$", index.read_text("utf-8"), re.M):
+                return link[1]
+    return name
+
+
 def _load_zone(name: str) -> datetime.tzinfo:
     if name in ("", "UTC"):
         return datetime.timezone.utc
-    if not re.fullmatch(r"[A-Z][\w+-]*(/[A-Z][\w+-]*)*", name, re.ASCII):
+    if len(name) > 64 or not re.fullmatch(r"[A-Z][\w+-]*(/[A-Z][\w+-]*)*", name, re.ASCII):
         raise ValueError('invalid time zone name; use an IANA name such as "Europe/Berlin"')
     try:
-        return zoneinfo.ZoneInfo(name)
+        return zoneinfo.ZoneInfo(_resolve_link(name))
     except (zoneinfo.ZoneInfoNotFoundError, OSError, ValueError):
         advice = 'use an IANA name such as "Europe/Berlin", and check that tzdata is installed'
         raise ValueError(f'unknown time zone "{name}"; {advice}') from None
@@ -136,6 +146,8 @@ def next_run(schedule: Json, previous_ms: int, now_ms: int) -> int:
         if not INTERVAL_MIN_MS <= (interval := schedule["every_ms"]) <= INTERVAL_MAX_MS:
             raise ValueError("a recurring timer needs a cron rule, or an interval from 1 second to 100 years")
         return after_ms + interval - (after_ms - previous_ms) % interval
+    if not re.fullmatch("[\t -~]{0,256}", schedule["cron"]):  # other errors quote the rule
+        raise ValueError("invalid cron rule: use at most 256 printable ASCII characters")
     zone = _load_zone(schedule.get("zone", ""))
     try:
         return 1000 * CronRule(schedule["cron"], zone).first_run_after(after_ms // 1000)

@@ -1,4 +1,5 @@
 // Cron rules: docs/workflows.md.
+import { BotError } from './errors.js'
 
 export interface CronRule {
   /** The matching times of a day, in minutes since midnight and in ascending order. */
@@ -35,11 +36,13 @@ const SHORTHANDS = new Map([
   ['@yearly', '0 0 1 1 *']
 ])
 
-export function invalidRule(text: string, reason: string): RangeError {
-  return new RangeError(`invalid cron rule "${text}": ${reason}`)
+export function invalidRule(text: string, reason: string): BotError {
+  return new BotError(`invalid cron rule "${text}": ${reason}`)
 }
 
 export function parseCron(text: string): CronRule {
+  if (!/^[\t -~]{0,256}$/.test(text))
+    throw new BotError('invalid cron rule: use at most 256 printable ASCII characters')
   const normal = text.trim().toLowerCase()
   const fields = (SHORTHANDS.get(normal) ?? normal).split(/[ \t]+/)
   if (fields.length !== 5) throw invalidRule(text, `write five fields, or one of ${[...SHORTHANDS.keys()].join(', ')}`)
