@@ -98,7 +98,7 @@ signet_compile_together(messages canonical delivery merkle passphrase typed_valu
 signet_compile_together(bots actors bot_core bot_keys bot_runner bot_seals cpu_brake history process_host rejections)
 signet_compile_together(bots earlier_release executor_session fair_queue fairness placement program_archive runner_costs sandbox workflows)
 signet_compile_together(testing actors capture explore replay seals waiting)
-signet_compile_together(testing saga workflows world)
+signet_compile_together(testing saga mistakes workflows world)
 signet_compile_together(sdk bot dialogue schedule state turn_json witness)
 signet_compile_together(cli bench_counts doctor home output)
 signet_compile_together(cli reading transport)

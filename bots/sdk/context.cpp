@@ -171,38 +171,12 @@ void context::cancel(std::string_view name) {
 
 void context::parts::note_outside_call(std::string_view name) {
   need_writable("run an effect, a request or a query");
-  if (lacks_input())
+  need_no_running_effect();
+  if (lacks_input() || final_error)
     throw input_lacking{};
   if (std::find(outside_asked.begin(), outside_asked.end(), name) != outside_asked.end())
     throw error{"two outside calls of one name in one turn: the second would get the answer of the first"};
   outside_asked.emplace_back(name);
-}
-
-std::string context::outside(std::string_view name, const std::function<std::string(const std::string&)>& call) {
-  parts_.note_outside_call(name);
-  auto& calls = parts_.result.outside;
-  if (const auto made = std::find_if(calls.begin(), calls.end(), [&](const auto& one) { return one.name == name; });
-      made != calls.end())
-    return made->answer;
-  if (!parts_.course.is_now())
-    throw error{"it makes an outside call that was not made then"};
-  parts_.need_recorded_calls();
-  if (parts_.request.contract >= contract_of_journals && !parts_.request.begun) {
-    parts_.result.begin = true;
-    throw input_lacking{};
-  }
-  try {
-    const unwitnessed allowed;
-    const auto key = repetition_key(parts_.request, name);
-    const auto failed = std::exchange(parts_.result.rule.outage, is_utf8(name) ? name : "");  // stays if the call throws
-    auto answer = parts_.outside ? parts_.outside(name, key, call) : call(key);
-    parts_.result.rule.outage = failed;
-    add(parts_.result, calls, outside_call{std::string{name}, answer});
-    return answer;
-  } catch (...) {
-    parts_.outside_failed = std::current_exception();
-    throw;
-  }
 }
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {

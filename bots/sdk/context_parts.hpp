@@ -36,7 +36,7 @@ struct program::parts {
 /// Thrown by context::refuse(). No std::exception, so that handlers do not catch it by chance.
 struct input_refused {};
 
-/// Thrown when the node must bring something first: rows, or the answer to a request.
+/// Thrown when the node must bring something first: rows, or the answer to a request. Also after a final error.
 struct input_lacking {};
 
 /// A row as the handler sees it.
@@ -61,6 +61,8 @@ struct context::parts {
   bool refused = false;
   bool was_cancelled = false;           ///< the refusal is a cancellation that the handler has not caught
   std::exception_ptr outside_failed;    ///< whatever the handler does about it, the run has failed
+  std::optional<std::string> final_error;  ///< the same, and the turn gets no further attempt
+  std::optional<std::string_view> running_effect;  ///< its name
   std::vector<std::string> outside_asked;
   std::string requests_asked;           ///< method, URL and body of each c.http
   std::size_t queries_asked = 0;
@@ -97,6 +99,8 @@ struct context::parts {
   void need_writable(std::string_view action) const;
   /// Throws error if the name was used in this turn, and input_lacking if the turn cannot go on.
   void note_outside_call(std::string_view name);
+  /// Fails the turn finally if it is called inside an effect.
+  void need_no_running_effect();
   /// Before an outside call that is not recorded, and at the end of the turn. Throws error if another release has made calls that this one skips.
   void need_recorded_calls() const;
 

@@ -56,6 +56,7 @@ void note_requests(context::parts& turn, std::string_view function, const named_
 http_response context::http(std::string_view name, const http_request& request) {
   parts_.need_actors();
   parts_.need_writable("run an effect, a request or a query");
+  parts_.need_no_running_effect();
   add_to_fingerprint(parts_, request);
   if (parts_.lacks_input() || !parts_.course.is_now() || find_recorded(parts_, name) != nullptr)
     return read_http_answer(outside(name, {}));

@@ -85,6 +85,12 @@ turn_result failure(context::parts& parts, std::string error) {
   return result;
 }
 
+turn_result final_failure(context::parts& parts) {
+  parts.course.attempts = 1;
+  parts.result.rule.outage.clear();
+  return failure(parts, *parts.final_error);
+}
+
 turn_result ask_node(context::parts& parts) {
   auto result = failure(parts, {});
   result.error.reset();
@@ -238,9 +244,11 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
   const auto failed = run_handler(parts, c);
   if (!course.is_now())
     return lacks_attachment(parts) ? ask_for_attachment(parts) : lost_dialogue(parts, failed);
-  if (parts.lacks_input())
+  if (parts.lacks_input() && !parts.final_error)
     return ask_node(parts);
   try {
+    if (parts.final_error)
+      return request.given_up ? keep_dead_letter_effects(parts, true) : final_failure(parts);
     if (request.given_up) {
       if (parts.refused)
         keep_refusal_only(parts, c);

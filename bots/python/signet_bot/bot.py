@@ -182,12 +182,12 @@ class Bot(Kind):
             c._begin(request)
             if lacking and _asks_for_attachment(lacking):
                 out = c._lacking = lacking
+        elif c._final_error:
+            rule["attempts"], out = 1, {"error": c._final_error}
         elif c._lacking:
             out = c._lacking
         elif c._failed_outside:
-            outage, out = c._failed_outside[0], describe(c._failed_outside[1])
-            if outage is not None:
-                rule["outage"] = outage
+            rule["outage"], out = c._failed_outside[0], describe(c._failed_outside[1])
         if c.failure is not None and ("error" in out or c._suspension):  # the caller is refused all the same
             invocation.undo()
             out = invocation.result()

@@ -32,7 +32,7 @@ class Refused(BaseException):
 
 
 class Lacking(BaseException):
-    """The node must supply something first: rows, or the response to a request."""
+    """The run cannot continue: the node must first supply rows or a response, or an effect has failed finally."""
 
 
 def describe(why: BaseException) -> dict[str, str]:

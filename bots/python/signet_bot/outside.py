@@ -3,15 +3,17 @@ from __future__ import annotations
 
 import collections
 import hashlib
-from typing import Any, Callable, Iterable
+from typing import Any, Callable, Iterable, NoReturn
 
-from .errors import CallFailed, Error, Lacking
+from .effect_results import decode_result, encode_result
+from .errors import CallFailed, Error, Lacking, Refused, place_of_caller
 from .protocol import WAITS_MAX, Json, as_text, read_bytes, write_bytes
 from .tables import encode_key
 from .turn import Turn
 
 Response = collections.namedtuple("Response", "status body headers")
 QUERY_URL = "signet:query/"
+CONTEXT_IN_EFFECT = "an effect cannot use the context, because a replay skips the effect; return a result instead"
 READ_ONLY = "a query is read-only: it can only read, and reply or refuse once"
 
 
@@ -36,36 +38,46 @@ def _read_response(raw: bytes) -> Response:
 
 
 class Outside(Turn):
-    def effect(self, name: str, call: Callable[[str], str | bytes]) -> str | bytes:
-        """Does something outside of Signet once, and records its result for later attempts: text, or bytes that are not UTF-8.
+    def effect(self, name: str, call: Callable[[str], Any]) -> Any:
+        """Does something outside of Signet once, and records its result for later attempts: a JSON value, None or bytes.
 
         A crash right after the call repeats it, so `call` is given an idempotency key: pass it to the service. If `call`
-        raises, the turn fails, even if the handler catches the exception.
+        raises, the turn fails, even if the handler catches the exception. It may read from the context, but not change it.
         """
         self._claim(name)
         if (answer := self._kept(name)) is not None:
-            return as_text(answer)
-        if self._lacking or self.request is not self._now:
+            return decode_result(answer)
+        if self.request is not self._now:
             raise Lacking()
         self._need_recorded_calls()
         if self._has_workflows and not self.request.get("begun"):
             self._ask_node(begin=True)
+        result = self._run_effect(name, call)
         try:
-            result = call(self._key(name))
+            record = encode_result(name, result, self._outside)
+        except Error as why:
+            self._fail_finally(str(why))
+        self._outside.append(record)
+        return decode_result(read_bytes(record, "answer"))
+
+    def _run_effect(self, name: str, call: Callable[[str], Any]) -> Any:
+        before, self._is_in_effect = self._summarise_changes(), True
+        try:
+            return call(self._key(name))
+        except Refused:
+            self._fail_finally(CONTEXT_IN_EFFECT)
         except BaseException as why:
             self._failed_outside = name, why
             raise
-        try:
-            made = {"name": name, **write_bytes(result, "answer")}
-        except (Error, UnicodeError):
-            # The service has worked, so this is no outage, for which the effect would be repeated for hours.
-            failure = Error(
-                f"an effect returned a {type(result).__name__} that cannot be recorded; return text or bytes"
-            )
-            self._failed_outside = None, failure
-            raise failure from None
-        self._outside.append(made)
-        return as_text(read_bytes(made, "answer"))
+        finally:
+            self._is_in_effect = False
+            if self._final_error or self._summarise_changes() != before:
+                self._fail_finally(CONTEXT_IN_EFFECT)
+
+    def _fail_finally(self, reason: str) -> NoReturn:
+        """For a mistake that another attempt would meet again, after repeating the effect."""
+        self._final_error = self._final_error or f"{place_of_caller()}: {reason}"
+        raise Lacking()
 
     def http(
         self,
@@ -140,6 +152,10 @@ class Outside(Turn):
     def _claim(self, name: str) -> None:
         if "query" in self._now:
             raise Error(READ_ONLY)
+        if self._lacking or self._final_error:
+            raise Lacking()
+        if self._is_in_effect:
+            self._fail_finally(CONTEXT_IN_EFFECT)
         if name in self._asked:
             raise Error("two outside calls of one name in one turn: the second would get the answer of the first")
         self._asked.add(name)

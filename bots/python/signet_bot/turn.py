@@ -41,8 +41,9 @@ class Turn:
         self._outside: list[Json] = list(request.get("outside", []))
         self._asked: set[str] = set()
         self._requests: list[Any] = []
-        # The name of the effect if its failure is an outage, and the exception.
-        self._failed_outside: tuple[str | None, BaseException] | None = None
+        self._is_in_effect = False
+        self._failed_outside: tuple[str, BaseException] | None = None  # the name of the effect, and its exception
+        self._final_error: str | None = None  # the turn gets no further attempt
         self._lacking: Json | None = None
         has_state = request.get("has_state", True)
         self._state_before = json.dumps(split_state(request)[0]) if has_state else self._known_state or "null"
@@ -58,6 +59,12 @@ class Turn:
         self._changed: dict[str, Json] = {}
         if self._answered is self.request:
             self._answered = None
+
+    def _summarise_changes(self) -> tuple[Any, ...]:
+        """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
+        counts = [len(each) for each in (self._sent, self._timers, self._seals, self._mail)]
+        drawn = self._random.getstate() if type(self._random) is random.Random else None
+        return repr(self.state), dict(self._changed), counts, drawn
 
     @property
     def random(self) -> Any:

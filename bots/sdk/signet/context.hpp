@@ -343,7 +343,7 @@ public:
   /// turn; names and answers together take at most 64 KiB. A crash between the call and the log repeats the call. So
   /// `call` may take a std::string: a key that is the same at each repetition and nowhere else; hand it to the service
   /// (as an idempotency key) and it happens once there too. If `call` throws, the run fails, even if the handler
-  /// catches that: errors to go on with are answers.
+  /// catches that: errors to go on with are answers. `call` may read from the context, but not change it.
   template <class Call>
   std::string effect(std::string_view name, Call&& call) {
     if constexpr (std::is_invocable_v<Call&, const std::string&>)

@@ -1,6 +1,6 @@
 import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from './attachments.js'
 import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
-import { BotError } from './errors.js'
+import { BotError, placeOfCaller } from './errors.js'
 import type { Execution } from './execution.js'
 import { Member } from './group.js'
 import { decodeKey, type Key } from './keys.js'
@@ -113,7 +113,7 @@ export class Context<State = unknown> {
 
   /** Any JSON value. Changes are saved with the turn, and `undefined` deletes it. Read it again after each wait. */
   get state(): State | undefined {
-    return (this.#execution.step.state ?? undefined) as State | undefined
+    return (this.#execution.state ?? undefined) as State | undefined
   }
 
   set state(value: State | undefined) {
@@ -336,7 +336,8 @@ export class Context<State = unknown> {
    * again with the same idempotency key. If it throws, the turn fails and is retried; the handler cannot catch that.
    */
   effect<T>(name: string, work: (key: string) => T | PromiseLike<T>): Promise<T> {
-    return this.#execution.perform(() => effect(this.#execution, name, work))
+    const place = placeOfCaller(this.effect)
+    return this.#execution.perform(() => effect(this.#execution, { name, work, place }))
   }
 
   /** An effect that the node performs: an HTTPS request to a host that the operator has granted. */

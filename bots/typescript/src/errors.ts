@@ -20,6 +20,13 @@ export class CallFailed extends Error {
   }
 }
 
+/** Returns a function that gives the file and line from which `callee` is being called now. */
+export function placeOfCaller(callee: (...values: never[]) => unknown): () => string {
+  const trace: { stack?: string } = {}
+  Error.captureStackTrace(trace, callee)
+  return () => /([^\s(]+:\d+):\d+\)?$/m.exec(String(trace.stack))?.[1] ?? 'an unknown line'
+}
+
 /** These codes point to a rule or a limit of the sandbox, or to a file that was not deployed. */
 const SANDBOX_CODES: unknown[] = [
   'EACCES',

@@ -5,7 +5,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
 import { EarlierStates } from './earlier-states.js'
-import { BotError, CallFailed } from './errors.js'
+import { EffectScope } from './effect-scope.js'
+import { BotError, CallFailed, describeError } from './errors.js'
 import { Group, type Plan } from './group.js'
 import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
 import type { Demand, Range, RowsWanted, Suspension, TurnRequest } from './protocol.js'
@@ -17,12 +18,28 @@ export type Outcome =
   | { kind: 'suspended'; journal: Suspension }
   | { kind: 'refused'; sentence: string; cancelled?: boolean }
   | { kind: 'demands'; demand: Demand }
-  | { kind: 'failed'; error: unknown; outage?: string }
+  | ({ kind: 'failed' } & Failure)
+
+interface Failure {
+  error: unknown
+  /** The name of the effect that has thrown. */
+  outage?: string
+  /** Another attempt would repeat an effect and then fail in the same way. */
+  isFinal?: boolean
+}
+
+export interface Effect<T> {
+  name: string
+  work: (key: string) => T | PromiseLike<T>
+  place: () => string
+}
 
 /** Leaves the calling code once the outcome is recorded. Catching it changes nothing. */
 class TurnEnded extends Error {}
 
-const runningEffect = new AsyncLocalStorage<Execution>()
+const CONTEXT_IN_EFFECT = 'an effect cannot use the context, because a replay skips the effect; return a result instead'
+
+const runningEffect = new AsyncLocalStorage<{ execution: Execution; scope: EffectScope }>()
 
 export class Execution {
   step: Step
@@ -76,10 +93,18 @@ export class Execution {
     return this.step.changes
   }
 
+  get state(): unknown {
+    return (this.#effectScope ?? this.step).state
+  }
+
+  get #effectScope(): EffectScope | undefined {
+    const running = runningEffect.getStore()
+    return running?.execution === this ? running.scope : undefined
+  }
+
   checkUsable(): void {
-    if (runningEffect.getStore() === this)
-      throw new BotError('an effect cannot use the context, because a replay skips the effect; return a result instead')
     if (this.#isClosed) throw new BotError('the turn has ended; await everything that uses the context')
+    if (this.#effectScope) this.#failEffect({ error: new BotError(CONTEXT_IN_EFFECT), isFinal: true })
   }
 
   async run(handler: () => unknown): Promise<Outcome> {
@@ -131,18 +156,20 @@ export class Execution {
   }
 
   /** The turn does not end before `work` does, so that its result is recorded. If it throws, the turn fails. */
-  runEffect<T>(name: string, work: () => T | PromiseLike<T>, record: (result: T) => void): Promise<void> {
+  runEffect<T>({ name, work, place }: Effect<T>, key: string, record: (result: T) => void): Promise<void> {
+    const scope = new EffectScope(this.step)
     const effect = runningEffect
-      .run(this, async () => work())
+      .run({ execution: this, scope }, async () => scope.start(() => work(key)))
       .then(
         (result) => {
           try {
+            if (scope.hasChangedState) throw new BotError(CONTEXT_IN_EFFECT)
             record(result)
           } catch (error) {
-            this.#failEffect(error)
+            this.#failEffect({ error: new BotError(`${place()}: ${describeError(error).error}`), isFinal: true })
           }
         },
-        (error: unknown) => this.#failEffect(error, name)
+        (error: unknown) => this.#failEffect({ error, outage: name })
       )
     this.#effects.push(effect)
     return effect
@@ -180,10 +207,10 @@ export class Execution {
     this.#onOutcome()
   }
 
-  /** This failure replaces any outcome that was recorded while the effect was running. */
-  #failEffect(error: unknown, outage?: string): never {
-    this.#outcome = undefined
-    this.end({ kind: 'failed', error, outage })
+  /** This failure replaces any outcome that was recorded while the effect was running, except a final failure. */
+  #failEffect(failure: Failure): never {
+    if (this.#outcome?.kind !== 'failed' || !this.#outcome.isFinal) this.#outcome = undefined
+    this.end({ kind: 'failed', ...failure })
   }
 
   /**

@@ -1,7 +1,7 @@
 // Effects, HTTP requests and queries: inputs from outside the turn, which are recorded for retries and replays.
 import { readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body } from './bytes.js'
 import { BotError, CallFailed } from './errors.js'
-import type { Execution } from './execution.js'
+import type { Effect, Execution } from './execution.js'
 import { encodeKey, type Key } from './keys.js'
 import { checkOptions } from './options.js'
 import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
@@ -29,8 +29,10 @@ export type NamedRequest = readonly [name: string, request: HttpRequest]
 
 /** The first byte of the recorded result of an effect that returned binary data. No JSON text begins with it. */
 const BINARY_MARK = 0
+export const RECORDED_BYTES_MAX = 64 * 1024
 
-export async function effect<T>(execution: Execution, name: string, work: (key: string) => T | PromiseLike<T>) {
+export async function effect<T>(execution: Execution, wanted: Effect<T>) {
+  const { name } = wanted
   const { step } = execution
   const recorded = step.findRecorded(name)
   if (!recorded) checkRecordedCalls(execution)
@@ -38,8 +40,7 @@ export async function effect<T>(execution: Execution, name: string, work: (key: 
   if (recorded) return decodeResult(recorded) as T
   if (execution.replayed || !step.request.begun) execution.demand({ begin: true })
   const key = idempotencyKey(step.request, name)
-  const record = (result: T) => void step.outside.push(writeRecorded(name, encodeResult(result)))
-  await execution.runEffect(name, () => work(key), record)
+  await execution.runEffect(wanted, key, (result) => addRecord(step.outside, writeRecorded(name, encodeResult(result))))
   return decodeResult(step.findRecorded(name) as Recorded) as T
 }
 
@@ -126,6 +127,17 @@ function parseResponse(recorded: Buffer): HttpResponse {
   const headers = Object.fromEntries(lines.map((line) => splitOnce(line, ':')))
   const body = recorded.subarray(end + 2)
   return { status: Number(status), headers, body, text: body.toString() }
+}
+
+function addRecord(records: Recorded[], record: Recorded): void {
+  const size = recordedBytes([...records, record])
+  if (size > RECORDED_BYTES_MAX)
+    throw new BotError(`bytes of outside calls and their answers: ${size}, and ${RECORDED_BYTES_MAX} are allowed`)
+  records.push(record)
+}
+
+export function recordedBytes(records: Recorded[]): number {
+  return records.reduce((sum, each) => sum + Buffer.byteLength(each.name) + readRecorded(each).length, 0)
 }
 
 function encodeResult(result: unknown): Buffer {

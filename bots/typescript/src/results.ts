@@ -30,7 +30,10 @@ export function resultOfQuery(execution: Execution, outcome: Outcome): TurnResul
 
 function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   if (outcome.kind === 'demands') return { ...outcome.demand, rule }
-  if (outcome.kind === 'failed') return { ...describeError(outcome.error), rule: { ...rule, outage: outcome.outage } }
+  if (outcome.kind === 'failed') {
+    const attempts = outcome.isFinal ? 1 : rule.attempts
+    return { ...describeError(outcome.error), rule: { ...rule, attempts, outage: outcome.outage } }
+  }
   try {
     checkRecordedCalls(execution)
     if (outcome.kind === 'refused') refuse(execution, outcome.sentence, outcome.cancelled)

@@ -58,3 +58,38 @@ test('the test environment refuses what a node refuses', async () => {
     ['rows: "about" is not 64 hexadecimal digits', 'a request names no URL of the form https://HOST/PATH']
   )
 })
+
+test('a final failure of an effect names the line and repeats no effect', async () => {
+  const cases: [Handler<number[]>, RegExp][] = [
+    [() => new Date(0), /instance of Date/],
+    [() => 'x'.repeat(40_000), /65536 are allowed/],
+    [(c) => c.refuse('Declined.'), /cannot use the context/],
+    [(c) => Promise.resolve().then(() => c.state?.push(1)), /cannot use the context/]
+  ]
+  for (const [work, error] of cases) {
+    const runs: string[] = []
+    const bot = new Bot<number[]>('subject').on('text', async (c) => {
+      c.state = []
+      await c.effect('first', () => runs.push('first') && 'x'.repeat(40_000))
+      await c.effect('second', () => runs.push('second') && work(c)).catch(() => {})
+      await c.effect('third', () => runs.push('third'))
+    })
+    const world = new World(bot)
+    world.user('alice').sends('go')
+    await world.advance(60_000)
+    const [letter] = await world.deadLetters()
+    assert.match(letter?.error ?? '', error)
+    assert.match(`${letter?.error} ${letter?.trace}`, /misuse\.test\.[jt]s:\d+/)
+    assert.deepEqual(runs, ['first', 'second'])
+  }
+})
+
+test('a handler may change the state while an effect that has read it is running', async () => {
+  const { alice } = start<number[]>(async (c) => {
+    c.state = [1]
+    const length = c.effect('count', async () => c.state?.length)
+    c.state.push(2)
+    c.reply(`${await length} of ${c.state.length}`)
+  })
+  await alice.got('1 of 2')
+})

@@ -32,6 +32,7 @@ export async function runScript(c: Context<Notes>, release: string, text: string
     script.last = String((await action(...(values.length > 0 ? values : [script.last]))) ?? script.last)
   }
   verbs.catch = (step: Step) => take(step).catch((why) => (why instanceof BotError ? why.message : Promise.reject(why)))
+  verbs.in_effect = (step: Step) => c.effect('outer', () => take(step).then(() => script.last))
   for (const step of expand(JSON.parse(text), release)) await take(step)
 }
 

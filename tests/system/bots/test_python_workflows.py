@@ -142,21 +142,6 @@ class Handles(unittest.TestCase):
             world.user("alice", name).sends(name)
         self.assertEqual(world.rows("account", "a", "callers"), {"shop": 1})
 
-    def test_an_effect_whose_result_cannot_be_recorded_is_not_an_outage(self):
-        keys = []
-        bot = signet_bot.Bot("flows")
-
-        @bot.on("text")
-        def pay(c):
-            with contextlib.suppress(Exception):
-                c.effect("pay", keys.append)
-
-        world = World(bot)
-        world.user("alice").sends("go")
-        world.advance(60_000)
-        self.assertIn("an effect returned a NoneType", world.dead_letters()[0]["error"])
-        self.assertEqual(len(keys), 5)
-
     def test_the_test_environment_refuses_what_a_node_refuses(self):
         for handler, error in (
             (lambda c: c.http("pay", "http://a.invalid/"), "https://HOST/PATH"),

@@ -1,5 +1,6 @@
 // The limits of bots/sdk/signet/turn.hpp.
-import { readContent, readRecorded } from '../bytes.js'
+import { readContent } from '../bytes.js'
+import { RECORDED_BYTES_MAX, recordedBytes } from '../outside.js'
 import type { Content, Row, TurnRequest, TurnResult } from '../protocol.js'
 
 export const KIB = 1024
@@ -18,12 +19,11 @@ export function rowSize(row: Row): number {
 
 export function findExcess({ ranges = [] }: TurnRequest, result: TurnResult): string | undefined {
   const { send = [], timers = [], mail = [], rows = [], outside = [] } = result
-  const recorded = sum(outside, (each) => bytesOf(each.name) + readRecorded(each).length)
   const types = send.flatMap((each) => [each.type, each.content_type])
   const keys = [...rows.map((row) => row.key), ...mail.map((each) => each.actor)]
   const mailAndRows = sum(mail, (each) => bytesOf(each.actor) + sizeOf(each)) + sum(rows, rowSize)
   const limits: [what: string, sizes: number[], max: number][] = [
-    ['bytes of outside calls and their answers', [recorded], 64 * KIB],
+    ['bytes of outside calls and their answers', [recordedBytes(outside)], RECORDED_BYTES_MAX],
     ['bytes of state', [storedSize(result.state)], 64 * KIB],
     ['messages sent in one turn', [send.length], 256],
     ["bytes of a message's type", types.map((type) => bytesOf(type)), 128],

@@ -162,6 +162,11 @@ void take_step(context& c, const json& step, script& run) {
     c.refuse(text);
   else if (verb == "catch")
     catch_error(c, step[1], run);
+  else if (verb == "in_effect")
+    run.last = c.effect("outer", [&] {
+      take_step(c, step[1], run);
+      return run.last;
+    });
   else if (verb == "fail")
     throw error{text};
   else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) &&

@@ -6,6 +6,7 @@
                                             within_ms (of a call), after_ms (of a tell)
     print TEXT                              writes a line to the bot's log
     catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
+    in_effect STEP                          takes a step that does not wait inside an effect
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
@@ -198,6 +199,9 @@ class Script(WorkflowSteps):
 
     def do_effect(self, name):
         return self.c.effect(name, lambda key: f"made by {self.version_name}{self.last}")
+
+    def do_in_effect(self, step):
+        return self.c.effect("outer", lambda key: self.take(*step) or self.last)
 
     def do_failing_effect(self, name):
         self.c.effect(name, lambda key: self.do_fail("away"))

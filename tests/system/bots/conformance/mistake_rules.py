@@ -1,5 +1,5 @@
 """The rules for mistakes of a handler: it can catch them, or they fail visibly and repeat nothing."""
-from scenario import SAY, Scenario
+from scenario import NOTES, PAY, SAY, Scenario
 
 
 class MistakeRules(Scenario):
@@ -20,3 +20,27 @@ class MistakeRules(Scenario):
         self.gets("set")
         self.says(["cancel", "t"])
         self.gets_nothing_more()
+
+    def test_an_effect_that_changes_the_context_fails_and_is_not_an_outage(self):
+        for step in (
+            ["note", "b"],
+            ["write_held_state", "b"],
+            ["forget"],
+            ["put", "key", "b"],
+            ["delete", "key"],
+            ["say", "hello"],
+            ["tell", self.a, []],
+            ["remind", "t", 1, []],
+            ["refuse", "Declined."],
+            ["draw"],
+            ["effect", "inner"],
+            PAY,
+        ):
+            before = ["note", "a"], ["hold_state"], ["put", "key", "a"]
+            self.fails("an effect cannot use the context", *before, ["catch", ["in_effect", step]], PAY)
+        self.assertEqual(self.requests("ok"), [])
+
+    def test_an_effect_reads_the_state_and_the_settings(self):
+        for before, step, result in ([], NOTES, ""), ([["note", "a"]], NOTES, "a"), ([], ["setting", "x"], "unset"):
+            self.says(["call", self.a, [*before, ["in_effect", step], SAY]], SAY)
+            self.gets(result)

@@ -1,0 +1,68 @@
+"""Mistakes in Python handlers that the conformance suite cannot express, with the number of times that each effect runs."""
+import contextlib
+import datetime
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
+import signet_bot
+from signet_bot.effect_results import BYTES_PREFIX, JSON_PREFIX
+from signet_testing import World
+
+
+def run(handler, callee=lambda c: None):
+    """Uses the default retry policy."""
+    bot = signet_bot.Bot("subject")
+    bot.on("text")(handler)
+    bot.actor_kind("box").on("text")(callee)
+    world = World(bot)
+    world.user("alice").sends("go")
+    world.advance(60_000)
+    return world
+
+
+def place_in(function, lines_below=0):
+    return f"{function.__code__.co_filename}:{function.__code__.co_firstlineno + lines_below}: "
+
+
+class Effects(unittest.TestCase):
+    def test_a_result_is_the_same_in_a_replay(self):
+        async def handler(c):
+            result = c.effect("work", lambda key: runs.append(key) or value)
+            await c.sleep(1)
+            c.reply(repr(result))
+
+        for value in None, False, 0, 1.5, "", "null", {}, {"ä": [1, None]}, b"\xff", JSON_PREFIX + b"1", BYTES_PREFIX:
+            with self.subTest(value):
+                runs = []
+                run(handler).user("alice").got(repr(value))
+                self.assertEqual(len(runs), 1)
+
+    def test_a_final_failure_names_the_line_and_repeats_no_effect(self):
+        def handler(c):
+            c.effect("first", lambda key: runs.append("first") or "x" * 40_000)
+            with contextlib.suppress(BaseException):
+                c.effect("second", lambda key: runs.append("second") or work(c))
+            c.effect("third", runs.append)
+
+        cycle = []
+        cycle.append(cycle)
+        for work, error in (
+            (lambda c: datetime.date.min, "type date"),
+            (lambda c: "\ud800", "lone surrogate"),
+            (lambda c: cycle, "contains itself"),
+            (lambda c: "x" * 40_000, "65536 are allowed"),
+            (lambda c: c.refuse("Declined."), "cannot use the context"),
+            (lambda c: c.tell("box", 1, ""), "cannot use the context"),
+        ):
+            with self.subTest(error):
+                runs = []
+                (letter,) = run(handler).dead_letters()
+                self.assertIn(error, letter["error"])
+                self.assertIn(place_in(handler, 3), letter["error"])
+                self.assertEqual(runs, ["first", "second"])
+
+
+if __name__ == "__main__":
+    unittest.main()
