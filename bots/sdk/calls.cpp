@@ -117,6 +117,14 @@ bool context::parts::answer(mail_kind kind, const parcel& what) {
   return true;
 }
 
+void context::check_returned_value() const {
+  const auto* mail = std::get_if<actor_mail>(&parts_.cause());
+  const bool is_unanswered = mail && mail->kind == mail_kind::call && !parts_.course.answered;
+  if (is_unanswered && parts_.request.query.empty() && !parts_.request.given_up)
+    throw error{"the handler of " + mail->type + " in the kind " + parts_.declared.manifest.name +
+                " returned a value, which its caller does not receive; pass it to c.reply, or return nothing"};
+}
+
 const permalink& context::user() const {
   if (!parts_.request.actor.empty() && parts_.request.query.empty() && parts_.person().is_zero() &&
       !parts_.is_detached())

@@ -4,6 +4,7 @@
 #include "signet/dialogue.capnp.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <cxxabi.h>
 
 namespace signet::bots {
@@ -129,9 +130,20 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
   return result;
 }
 
+void warn_about_tells(const context::parts& parts) {
+  if (std::ranges::count(parts.result.mail, mail_kind::tell, &actor_mail::kind) == 0)
+    return;
+  const auto owner = parts.request.actor.empty() ? "a conversation" : "the kind " + parts.declared.manifest.name;
+  std::fprintf(stderr,
+               "warning: a handler of %s ended with a refusal or an uncaught failed wait, which discarded its tells; "
+               "catch the failure and return normally\n",
+               owner.c_str());
+}
+
 /// Of all that the handler has done, the refusal alone stays, and the answers from outside. So do the cancellations of
 /// the calls that its last wait has left unfinished.
 void keep_refusal_only(context::parts& parts, context& c) {
+  warn_about_tells(parts);
   auto& result = parts.result;
   const auto is_reply = [](const actor_mail& mail) { return mail.answers() && !mail.cancels; };
   parts.course.answered = parts.course.answered && std::ranges::none_of(result.mail, is_reply);

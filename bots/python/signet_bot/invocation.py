@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
+import sys
 import types
 from typing import Any, Callable
 
@@ -24,15 +25,12 @@ DIVERGENCES = (
     "it makes another HTTP request under the same name",
 )
 NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, and no caller or user can be told"
-
-
-def resume(coroutine: Any) -> bool:
-    """Runs it until it waits. False: it has ended."""
-    try:
-        coroutine.send(None)
-        return True
-    except StopIteration:
-        return False
+RETURNED_VALUE = (
+    "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
+)
+DISCARDED_TELLS = (
+    "ended with a refusal or an uncaught failed wait, which discarded its tells; catch the failure and return normally"
+)
 
 
 class Invocation:
@@ -44,6 +42,7 @@ class Invocation:
         self._earlier_states: list[Any] = []
         self._earlier_parts: list[tuple[Any, Any]] = []
         self._running: Any = None
+        self._has_returned_value = False
         self.steps_replayed = 0
 
     def play(self, handler: Handler) -> None:
@@ -54,7 +53,9 @@ class Invocation:
                 raise Error(f"the async function {unawaited[0]} was called without await, so it did not run")
             self._check_awaits(waits)
             self._check_earlier_states()
+            self._check_returned_value(handler)
         except (Refused, CallFailed) as why:
+            self._warn_about_tells()
             self.undo()
             self._refuse(why)
         self.c._need_recorded_calls()
@@ -76,15 +77,40 @@ class Invocation:
             raise Error(
                 "the handler contains yield, so it did not run; declare it with def or async def, without yield"
             )
-        waits = isinstance(running, types.CoroutineType) and resume(running)
+        waits = self._resume()
         for then, request in zip(self.past, [*self.past[1:], self.c._now]):
             if not waits:
                 raise Error("it ends")
             has_wait_ended = self._advance(then, request)
             self.steps_replayed += 1
             if has_wait_ended:
-                waits = resume(running)
+                waits = self._resume()
         return waits
+
+    def _resume(self) -> bool:
+        """Runs the handler until it waits. False: it has ended."""
+        if not isinstance(self._running, types.CoroutineType):
+            self._has_returned_value = self._running is not None
+            return False
+        try:
+            self._running.send(None)
+            return True
+        except StopIteration as end:
+            self._has_returned_value = end.value is not None
+            return False
+
+    def _check_returned_value(self, handler: Handler) -> None:
+        c = self.c
+        is_unanswered = c.mail and c.mail["kind"] == "call" and not c._answered
+        if is_unanswered and self._has_returned_value and c.failure is None and "query" not in c._now:
+            code = getattr(getattr(handler, "__wrapped__", handler), "__code__", None)
+            raise Error((f"{code.co_filename}:{code.co_firstlineno}: " if code else "") + RETURNED_VALUE)
+
+    def _warn_about_tells(self) -> None:
+        c = self.c
+        if c.request is c._now and not c._lacking and any("kind" not in each for each in c._mail):
+            owner = "the kind " + c.actor.partition("/")[0] if c.actor else "a conversation"
+            print(f"warning: a handler of {owner} {DISCARDED_TELLS}", file=sys.stderr)
 
     def _check_awaits(self, waits: bool) -> None:
         c = self.c

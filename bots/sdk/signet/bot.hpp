@@ -29,8 +29,13 @@ private:
   static std::function<void(context&)> to_function(Handle handle) {
     if constexpr (std::is_same_v<std::invoke_result_t<const Handle&, context&>, dialogue>)
       return [handle = std::move(handle)](context& c) { handle(c).run(); };
-    else
+    else if constexpr (std::is_void_v<std::invoke_result_t<const Handle&, context&>>)
       return handle;
+    else
+      return [handle = std::move(handle)](context& c) mutable {
+        static_cast<void>(handle(c));
+        c.check_returned_value();
+      };
   }
 };
 

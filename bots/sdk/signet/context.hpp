@@ -387,6 +387,9 @@ private:
   friend class answer;
   friend class wait_handle;
   friend class any_table;
+  friend class handler;
+  /// After a handler that returns a value. Throws error if a caller would receive an empty reply in its place.
+  void check_returned_value() const;
   void prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within);
   void prepare_group(bool needs_all, const std::vector<wait_handle>& members);
   wait_handle prepare_question();

@@ -6,7 +6,7 @@ import { readJournal } from './journal.js'
 import { Kind, RETRY_OPTIONS, type KindOptions, type RetryOptions } from './kind.js'
 import { checkOptions } from './options.js'
 import { CONTRACT, isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
-import { resultOfQuery, resultOfTurn } from './results.js'
+import { checkReturnedValue, resultOfQuery, resultOfTurn } from './results.js'
 import { serve } from './serve.js'
 import { checkName } from './table.js'
 
@@ -93,10 +93,12 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     if (!kind) return { error: `this version of the bot has no actorKind("${kindName}")`, outside: request.outside }
     const past = readJournal(request.journal)
     if (past.length === 0 && isAnswer(request.mail)) return {}
-    const { handler, rule } = kind.route(past[0]?.request ?? request, request, this.#options)
+    const { handler, rule, place } = kind.route(past[0]?.request ?? request, request, this.#options)
     const execution = new Execution(this.name, request, past, kind.declared.events)
     const outcome = await execution.run(() => handler(new Context(execution)))
-    const result = request.query ? resultOfQuery(execution, outcome) : resultOfTurn(execution, outcome, rule)
+    const result = request.query
+      ? resultOfQuery(execution, outcome)
+      : resultOfTurn(execution, checkReturnedValue(execution, outcome, place), rule)
     execution.close()
     return result
   }

@@ -14,7 +14,7 @@ import { readRows } from './row-socket.js'
 import { Changes, Step } from './step.js'
 
 export type Outcome =
-  | { kind: 'ended' }
+  | { kind: 'ended'; returned: unknown }
   | { kind: 'suspended'; journal: Suspension }
   | { kind: 'refused'; sentence: string; cancelled?: boolean }
   | { kind: 'demands'; demand: Demand }
@@ -187,14 +187,14 @@ export class Execution {
 
   async #drive(handler: () => unknown): Promise<void> {
     try {
-      await handler()
+      const returned = await handler()
       // A function that was called without await ends too, and its rejection ends the process before there is a result.
       let drained
       do {
         await (drained = this.#queue)
         await nextTask()
       } while (drained !== this.#queue)
-      this.#record({ kind: 'ended' })
+      this.#record({ kind: 'ended', returned })
     } catch (error) {
       if (error instanceof CallFailed)
         this.#record({ kind: 'refused', sentence: error.message, cancelled: error.cancelled })

@@ -1,11 +1,11 @@
 import { isGeneratorFunction } from 'node:util/types'
 import type { Context, QueryContext } from './context.js'
-import { BotError } from './errors.js'
+import { BotError, placeOfCaller } from './errors.js'
 import { checkOptions } from './options.js'
 import { LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
 import { checkName } from './table.js'
 
-/** A handler may be async. Its return value is ignored. */
+/** A handler may be async. It answers a call with `c.reply`; returning a value instead fails the turn. */
 export type Handler<State = unknown> = (c: Context<State>) => unknown
 export type QueryHandler<State = unknown> = (c: QueryContext<State>) => unknown
 
@@ -29,6 +29,8 @@ export interface KindOptions extends RetryOptions {
 interface Route<State> {
   handler: Handler<State>
   options?: RetryOptions
+  /** Where the handler was declared. */
+  place?: () => string
 }
 
 const skip = { handler: (): void => {} }
@@ -68,7 +70,7 @@ export class Kind<State = unknown> {
     checkHandler(handler)
     checkOptions(options ?? {}, RETRY_OPTIONS, 'a handler')
     if (this.#routes.has(what)) throw new BotError(`the handler of ${what} is declared twice`)
-    this.#routes.set(what, { handler, options })
+    this.#routes.set(what, { handler, options, place: placeOfCaller(this.on) })
     return this
   }
 
@@ -96,12 +98,13 @@ export class Kind<State = unknown> {
   }
 
   /** @internal `first` is the turn that started the invocation. */
-  route(first: TurnRequest, now: TurnRequest, ofBot: RetryOptions): { handler: Handler<State>; rule: FailureRule } {
-    const { handler, options } = this.#find(first)
+  route(first: TurnRequest, now: TurnRequest, ofBot: RetryOptions): Route<State> & { rule: FailureRule } {
+    const { handler, options, place } = this.#find(first)
     const attempts = options?.attempts ?? this.#options.attempts ?? ofBot.attempts
     const retry_ms = options?.retryFor ?? this.#options.retryFor ?? ofBot.retryFor ?? (attempts ? 0 : 12 * 3_600_000)
     return {
       handler: now.given_up === undefined ? handler : (this.#deadLetterHandler ?? skip.handler),
+      place,
       rule: { attempts, retry_ms, pause: options?.pause ?? this.#options.pause }
     }
   }

@@ -1,4 +1,5 @@
 // Turns the outcome of an execution into the result that the node receives.
+import { splitOnce } from './bytes.js'
 import { BotError, describeError } from './errors.js'
 import type { Execution, Outcome } from './execution.js'
 import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
@@ -13,6 +14,14 @@ export function resultOfTurn(execution: Execution, outcome: Outcome, rule: Failu
   if (replayed) return { ...describeDivergence(replayed.awaits, outcome), rule, outside: now.outside }
   const conclude = now.given_up === undefined ? concludeHandler : concludeDeadLetter
   return { ...conclude(execution, outcome, rule), outside: unlessEmpty(execution.step.outside) }
+}
+
+/** A caller would otherwise receive an empty reply in place of the value. */
+export function checkReturnedValue(execution: Execution, outcome: Outcome, place?: () => string): Outcome {
+  if (outcome.kind !== 'ended' || outcome.returned === undefined || outcome.returned === null) return outcome
+  if (!place || !isCalled(execution) || execution.answeredIn || execution.now.given_up !== undefined) return outcome
+  const reason = 'the handler returned a value, which its caller does not receive'
+  return { kind: 'failed', error: new BotError(`${place()}: ${reason}; pass it to c.reply, or return nothing`) }
 }
 
 export function resultOfQuery(execution: Execution, outcome: Outcome): TurnResult {
@@ -65,6 +74,7 @@ function finish(execution: Execution): void {
 
 function refuse(execution: Execution, reason: string, isCancelled = false): void {
   const sentence = toUnicode(reason)
+  warnAboutTells(execution)
   execution.undo()
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', { text: sentence })
   else if (execution.person) sendMessage(execution, execution.person, composeObject('Refusal', { sentence }))
@@ -72,6 +82,13 @@ function refuse(execution: Execution, reason: string, isCancelled = false): void
     throw new BotError(
       'the handler refused its input or did not catch a failed call, and no caller or user can be told'
     )
+}
+
+function warnAboutTells({ now, step }: Execution): void {
+  if (!step.changes.mail.some((each) => each.kind === 'tell')) return
+  const owner = now.actor ? `the kind ${splitOnce(now.actor, '/')[0]}` : 'a conversation'
+  const what = 'ended with a refusal or an uncaught failed wait, which discarded its tells'
+  console.warn(`warning: a handler of ${owner} ${what}; catch the failure and return normally`)
 }
 
 function changesOf({ step }: Execution): TurnResult {

@@ -93,3 +93,21 @@ test('a handler may change the state while an effect that has read it is running
   })
   await alice.got('1 of 2')
 })
+
+test('a value in place of a reply fails the turn of a called handler, and no other', async () => {
+  const bot = new Bot('subject', { attempts: 1 }).on('text', async (c) => {
+    c.tell('check', 'told', '')
+    c.reply(await c.call('check', 'replies', 'reply'))
+    await c.call('check', 'returns', '')
+  })
+  bot.actorKind('check').on('text', (c) => {
+    if (c.text) c.reply('stolen')
+    return false
+  })
+  const world = new World(bot)
+  world.user('alice').sends('go')
+  await world.user('alice').got('stolen')
+  const letters = await world.deadLetters()
+  assert.equal(letters.length, 1)
+  assert.match(letters[0]?.error ?? '', /misuse\.test\.[jt]s:\d+: the handler returned a value/)
+})

@@ -64,5 +64,24 @@ class Effects(unittest.TestCase):
                 self.assertEqual(runs, ["first", "second"])
 
 
+class ReturnedValues(unittest.TestCase):
+    @staticmethod
+    async def relay(c):
+        c.reply(await c.call("box", 1, ""))
+
+    def test_a_value_in_place_of_a_reply_fails_the_turn_and_names_the_handler(self):
+        async def after_a_wait(c):
+            await c.sleep(1)
+            return "stolen"
+
+        for callee in after_a_wait, lambda c: False:
+            world = run(self.relay, callee)
+            self.assertIn(place_in(callee) + "the handler returned a value", world.dead_letters()[0]["error"])
+
+    def test_a_value_that_nobody_waits_for_is_ignored(self):
+        run(self.relay, lambda c: c.reply("stolen") or True).user("alice").got("stolen")
+        self.assertEqual(run(lambda c: c.tell("box", 1, "") or True, lambda c: True).dead_letters(), [])
+
+
 if __name__ == "__main__":
     unittest.main()

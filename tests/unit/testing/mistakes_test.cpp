@@ -3,9 +3,6 @@
 #include <signet/bot.hpp>
 #include <signet/testing.hpp>
 
-#include <iostream>
-#include <sstream>
-
 using namespace signet;
 using namespace signet::testing;
 using namespace std::chrono_literals;
@@ -55,6 +52,16 @@ BOOST_AUTO_TEST_CASE(a_final_failure_names_the_effect_and_repeats_none) {
     BOOST_TEST(error.ends_with(refuses ? "return a result instead" : "65536 are allowed"), error);
     BOOST_TEST(runs == "12");
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_value_that_is_returned_instead_of_a_reply_fails_the_turn) {
+  const auto error = error_of_callee([](context&) { return "stolen"; });
+  BOOST_TEST(error.starts_with("the handler of text in the kind box returned a value"), error);
+  const auto replies_too = [](context& c) {
+    c.reply("stolen");
+    return true;
+  };
+  BOOST_TEST(error_of_callee(replies_too) == "");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

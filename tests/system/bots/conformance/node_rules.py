@@ -5,15 +5,28 @@ from scenario import BRIEF, CANCELLED, GATE, NOTES, PAY, SAY, SEND, UNTIL_CANCEL
 
 
 class NodeRules(Scenario):
-    def test_a_handler_that_reads_rows_runs_once_and_replays(self):
-        def log():
-            return self.env.node.signet("bot", "tail", "conformer", "--data", self.env.node.data).stdout
+    def log_with(self, text):
+        def read():
+            log = self.env.node.signet("bot", "tail", "conformer", "--data", self.env.node.data).stdout
+            return text in log and log
 
+        return self.until(f"{text!r} in the log", read)
+
+    def test_a_refusal_warns_only_if_it_discards_a_tell(self):
+        for steps in [], [["tell", self.b, []]]:
+            self.says(["try", self.a, [["print", self.a], *steps, ["refuse", "No."]]], SAY)
+            self.gets("failed: No.")
+        self.says(["call", self.a, [["print", self.c]]])
+        _, without_tell, with_tell = self.log_with(self.c).split(self.a)
+        self.assertNotIn("discarded its tells", without_tell)
+        self.assertRegex(with_tell, "a handler of the kind box .* discarded its tells")
+
+    def test_a_handler_that_reads_rows_runs_once_and_replays(self):
         reads = [["find", 1], ["find", 2], ["after", 1, 5]]
         self.says(["tell", self.a, [["put", 1, "one"], ["put", 2, "x" * 30_000], ["put", 3, "three"]]])
         self.says(["tell", self.a, [["print", "before reads"], *reads, ["find", 3], ["print", "after reads"], SEND]])
         self.gets("three")
-        self.assertEqual(self.until("the log", lambda: "after reads" in log() and log()).count("before reads"), 1)
+        self.assertEqual(self.log_with("after reads").count("before reads"), 1)
         self.says(["call", self.a, [["find", 1], ["tell_last", self.c], ["call", self.b, []], ["find", 3], SAY]], SAY)
         self.gets("three")
         self.has_notes(self.c, "one")
