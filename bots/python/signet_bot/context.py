@@ -30,6 +30,7 @@ class Context(Messages):
         self._unawaited: dict[Wait, str] = {}  # with the places at which they were created
         self._handled: Container[str | None] = ("timer:",)  # the events for which its kind has handlers
         self._suspension: Suspension | None = None
+        self._awaits_while_closing: int | None = None  # None until the suspended handler is closed
         super().__init__(request, name, now)
 
     def tell(

@@ -65,7 +65,9 @@ class Invocation:
         if not isinstance(self._running, types.CoroutineType) or self._running.cr_frame is None:
             return
         c = self.c
+        state = c.state  # the result has its own copy
         c._undo()
+        c.state, c._awaits_while_closing = state, 0
         c._lacking = {"begin": True}  # no effect runs, and no row is read
         with watch_unawaited(), contextlib.suppress(Exception, Refused, Lacking):
             self._running.close()

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from .context import Context
 
 AWAITS_GROUP = "signet:wait"
+AWAITS_WHILE_CLOSING_MAX = 1_000
 # The number of a call is the number of its turn, plus these.
 MEMBER_STEP, DISCARDS_LATE_ANSWER = 2**40, 2**50
 
@@ -23,6 +24,11 @@ class Wait:
         c._unawaited[self] = place_of_caller()
 
     def __await__(self) -> Generator[None, None, Any]:
+        if self._c._awaits_while_closing is not None:
+            self._c._awaits_while_closing += 1
+            if self._c._awaits_while_closing > AWAITS_WHILE_CLOSING_MAX:
+                yield  # the handler catches even GeneratorExit in a loop, and only suspending it ends that
+            raise GeneratorExit  # a retry loop would catch an Exception, and never end
         self._use()
         suspension = self._suspension()
         if suspension.members:

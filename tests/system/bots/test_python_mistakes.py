@@ -1,9 +1,11 @@
 """Mistakes in Python handlers that the conformance suite cannot express, with the number of times that each effect runs."""
 import contextlib
 import datetime
+import gc
 import pathlib
 import sys
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
 import signet_bot
@@ -81,6 +83,35 @@ class ReturnedValues(unittest.TestCase):
     def test_a_value_that_nobody_waits_for_is_ignored(self):
         run(self.relay, lambda c: c.reply("stolen") or True).user("alice").got("stolen")
         self.assertEqual(run(lambda c: c.tell("box", 1, "") or True, lambda c: True).dead_letters(), [])
+
+
+class RetryLoops(unittest.TestCase):
+    def test_a_loop_that_awaits_in_a_finally_block_ends(self):
+        async def handler(c):
+            c.state = {"tries": 0}
+            while True:
+                try:
+                    c.state["tries"] += 1
+                    try:
+                        await c.call("box", 1, "take")
+                        await c.sleep(500)
+                    finally:
+                        c.state["released"] = True
+                        await c.call("box", 1, "release")
+                    return c.reply(f"done in {c.state['tries']}")
+                except caught:
+                    continue
+
+        def lock(c):
+            c.state = [*(c.state or ()), c.text]
+
+        for caught in Exception, BaseException:
+            with self.subTest(caught), mock.patch("sys.unraisablehook") as complaint:
+                world = run(handler, lock)
+                gc.collect()
+                world.user("alice").got("done in 1")
+                self.assertEqual(world.state("box", 1), ["take", "release"])
+                self.assertEqual(complaint.called, caught is BaseException)  # Python reports an ignored GeneratorExit
 
 
 if __name__ == "__main__":
