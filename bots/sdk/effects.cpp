@@ -69,8 +69,9 @@ private:
 }
 
 [[noreturn]] void reject_use_of_context(context::parts& turn, std::string_view name) {
-  fail_finally(turn, name,
-               "an effect cannot use the context, because a replay skips the effect; return a result instead");
+  fail_finally(
+      turn, name,
+      "an effect cannot use the context except to read inputs, because a replay skips it; return a result instead");
 }
 
 std::string run_effect(context::parts& turn, std::string_view name, const effect_function& call) {

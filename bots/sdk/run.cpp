@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cxxabi.h>
+#include <set>
 
 namespace signet::bots {
 namespace {
@@ -131,13 +132,21 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
 }
 
 void warn_about_tells(const context::parts& parts) {
-  if (std::ranges::count(parts.result.mail, mail_kind::tell, &actor_mail::kind) == 0)
+  std::set<std::string> kinds;
+  for (const auto& mail : parts.result.mail)
+    if (mail.kind == mail_kind::tell)
+      kinds.insert(mail.actor.substr(0, mail.actor.find('/')));
+  if (kinds.empty())
     return;
+  std::string list;
+  for (const auto& kind : kinds)
+    list += (list.empty() ? "" : ", ") + kind;
   const auto owner = parts.request.actor.empty() ? "a conversation" : "the kind " + parts.declared.manifest.name;
-  std::fprintf(stderr,
-               "warning: a handler of %s ended with a refusal or an uncaught failed wait, which discarded its tells; "
-               "catch the failure and return normally\n",
-               owner.c_str());
+  std::fprintf(
+      stderr,
+      "warning: a handler of %s ended with a refusal or an uncaught failed wait, which discarded its tells to %s; "
+      "catch the failure and return normally\n",
+      owner.c_str(), list.c_str());
 }
 
 /// Of all that the handler has done, the refusal alone stays, and the answers from outside. So do the cancellations of

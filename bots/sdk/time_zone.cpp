@@ -216,7 +216,8 @@ std::shared_ptr<const time_zone> time_zone::load(const std::string& name, std::s
   if (name.empty() || name == "UTC")
     return std::make_shared<time_zone>();
   if (!is_zone_name(name))
-    throw std::invalid_argument{"invalid time zone name; use an IANA name such as \"Europe/Berlin\""};
+    throw std::invalid_argument{
+        "invalid time zone name; use a capitalised IANA name without spaces, such as \"Europe/Berlin\""};
 
   struct loaded_zone {
     std::filesystem::path file;

@@ -22,7 +22,8 @@ def encode_result(name: str, result: Any, earlier: list[Json]) -> Json:
         raise Error("the result of an effect contains itself, or exceeds the limits of JSON") from None
     size = sum(len(each["name"].encode()) + len(read_bytes(each, "answer")) for each in (*earlier, record))
     if size > RECORDED_BYTES_MAX:
-        raise Error(f"bytes of outside calls and their answers: {size}, and {RECORDED_BYTES_MAX} are allowed")
+        excess = f"bytes of outside calls and their answers: {size}, and {RECORDED_BYTES_MAX} are allowed"
+        raise Error(f"the result of an effect is too large; {excess}")
     return record
 
 

@@ -28,9 +28,6 @@ NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, 
 RETURNED_VALUE = (
     "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
 )
-DISCARDED_TELLS = (
-    "ended with a refusal or an uncaught failed wait, which discarded its tells; catch the failure and return normally"
-)
 
 
 class Invocation:
@@ -110,9 +107,11 @@ class Invocation:
 
     def _warn_about_tells(self) -> None:
         c = self.c
-        if c.request is c._now and not c._lacking and any("kind" not in each for each in c._mail):
+        kinds = sorted({each["actor"].partition("/")[0] for each in c._mail if "kind" not in each})
+        if kinds and c.request is c._now and not c._lacking:
             owner = "the kind " + c.actor.partition("/")[0] if c.actor else "a conversation"
-            print(f"warning: a handler of {owner} {DISCARDED_TELLS}", file=sys.stderr)
+            what = f"ended with a refusal or an uncaught failed wait, which discarded its tells to {', '.join(kinds)}"
+            print(f"warning: a handler of {owner} {what}; catch the failure and return normally", file=sys.stderr)
 
     def _check_awaits(self, waits: bool) -> None:
         c = self.c

@@ -13,7 +13,9 @@ from .turn import Turn
 
 Response = collections.namedtuple("Response", "status body headers")
 QUERY_URL = "signet:query/"
-CONTEXT_IN_EFFECT = "an effect cannot use the context, because a replay skips the effect; return a result instead"
+CONTEXT_IN_EFFECT = (
+    "an effect cannot use the context except to read inputs, because a replay skips it; return a result instead"
+)
 READ_ONLY = "a query is read-only: it can only read, and reply or refuse once"
 
 

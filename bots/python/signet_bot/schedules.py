@@ -128,7 +128,7 @@ def _load_zone(name: str) -> datetime.tzinfo:
     if name in ("", "UTC"):
         return datetime.timezone.utc
     if len(name) > 64 or not re.fullmatch(r"[A-Z][\w+-]*(/[A-Z][\w+-]*)*", name, re.ASCII):
-        raise ValueError('invalid time zone name; use an IANA name such as "Europe/Berlin"')
+        raise ValueError('invalid time zone name; use a capitalised IANA name without spaces, such as "Europe/Berlin"')
     try:
         return zoneinfo.ZoneInfo(_resolve_link(name))
     except (zoneinfo.ZoneInfoNotFoundError, OSError, ValueError):

@@ -62,7 +62,7 @@ class Turn:
 
     def _summarise_changes(self) -> tuple[Any, ...]:
         """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
-        counts = [len(each) for each in (self._sent, self._timers, self._seals, self._mail)]
+        counts = len(self._sent), len(self._timers), len(self._seals), len(self._mail)
         drawn = self._random.getstate() if type(self._random) is random.Random else None
         return repr(self.state), dict(self._changed), counts, drawn
 

@@ -70,8 +70,9 @@ function parseField(text: string, list: string, field: Field): number[] {
     const end = valueOf(parts?.only ?? parts?.to, field) ?? field.max
     const last = field === WEEKDAY && end === 0 && first > 0 ? field.max : end // Sunday also ends the week.
     const step = Number(parts?.step ?? 1)
-    const isValid =
-      parts && field.min <= first && first <= last && last <= field.max && step >= 1 && step <= field.max + 1
+    if (step < 1 || step > field.max + 1)
+      throw invalidRule(text, `the step in "${item}" must be from 1 to ${field.max + 1}`)
+    const isValid = parts && field.min <= first && first <= last && last <= field.max
     if (!isValid)
       throw invalidRule(text, `"${item}" is no valid ${field.title}, which is from ${field.min} to ${field.max}`)
     for (let value = first; value <= last; value += step) values.add(value)

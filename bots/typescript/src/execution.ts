@@ -37,7 +37,8 @@ export interface Effect<T> {
 /** Leaves the calling code once the outcome is recorded. Catching it changes nothing. */
 class TurnEnded extends Error {}
 
-const CONTEXT_IN_EFFECT = 'an effect cannot use the context, because a replay skips the effect; return a result instead'
+const CONTEXT_IN_EFFECT =
+  'an effect cannot use the context except to read inputs, because a replay skips it; return a result instead'
 
 const runningEffect = new AsyncLocalStorage<{ execution: Execution; scope: EffectScope }>()
 

@@ -131,8 +131,10 @@ function parseResponse(recorded: Buffer): HttpResponse {
 
 function addRecord(records: Recorded[], record: Recorded): void {
   const size = recordedBytes([...records, record])
-  if (size > RECORDED_BYTES_MAX)
-    throw new BotError(`bytes of outside calls and their answers: ${size}, and ${RECORDED_BYTES_MAX} are allowed`)
+  if (size > RECORDED_BYTES_MAX) {
+    const excess = `bytes of outside calls and their answers: ${size}, and ${RECORDED_BYTES_MAX} are allowed`
+    throw new BotError(`the result of an effect is too large; ${excess}`)
+  }
   records.push(record)
 }
 

@@ -85,9 +85,11 @@ function refuse(execution: Execution, reason: string, isCancelled = false): void
 }
 
 function warnAboutTells({ now, step }: Execution): void {
-  if (!step.changes.mail.some((each) => each.kind === 'tell')) return
+  const tells = step.changes.mail.filter((each) => each.kind === 'tell')
+  if (tells.length === 0) return
+  const kinds = [...new Set(tells.map((each) => splitOnce(each.actor, '/')[0]))].sort().join(', ')
   const owner = now.actor ? `the kind ${splitOnce(now.actor, '/')[0]}` : 'a conversation'
-  const what = 'ended with a refusal or an uncaught failed wait, which discarded its tells'
+  const what = `ended with a refusal or an uncaught failed wait, which discarded its tells to ${kinds}`
   console.warn(`warning: a handler of ${owner} ${what}; catch the failure and return normally`)
 }
 

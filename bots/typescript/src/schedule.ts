@@ -19,7 +19,8 @@ const zones = new Map<string, Zone>([['UTC', () => 0]])
 export function checkSchedule({ zone, ...rule }: Omit<TimerChange, 'name'>, now: number): void {
   nextRun(rule, now, now)
   if (!zone || zone === 'UTC') return
-  if (!isZoneName(zone)) throw new BotError('invalid time zone name; use an IANA name such as "Europe/Berlin"')
+  if (!isZoneName(zone))
+    throw new BotError('invalid time zone name; use a capitalised IANA name without spaces, such as "Europe/Berlin"')
   const isKnown = hasZoneFiles() ? isInstalledZone(zone) : makeFormat(zone) !== undefined
   if (!isKnown) throw unknownZone(zone)
 }

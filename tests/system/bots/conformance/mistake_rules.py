@@ -6,6 +6,7 @@ class MistakeRules(Scenario):
     def test_a_handler_catches_an_invalid_schedule_and_continues(self):
         for error, verb, *schedule in (
             ("^invalid cron rule", "cron", "60 * * * *", "UTC"),
+            ("the step in", "cron", "*/0 * * * *", "UTC"),
             ("never matches", "cron", "0 0 30 2 *", "UTC"),
             ("printable ASCII", "cron", "@daily\n", "UTC"),
             ('^unknown time zone "Europe/Berln"', "cron", "@daily", "Europe/Berln"),

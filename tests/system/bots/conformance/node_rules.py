@@ -19,7 +19,7 @@ class NodeRules(Scenario):
         self.says(["call", self.a, [["print", self.c]]])
         _, without_tell, with_tell = self.log_with(self.c).split(self.a)
         self.assertNotIn("discarded its tells", without_tell)
-        self.assertRegex(with_tell, "a handler of the kind box .* discarded its tells")
+        self.assertRegex(with_tell, "a handler of the kind box .* discarded its tells to box;")
 
     def test_a_handler_that_reads_rows_runs_once_and_replays(self):
         reads = [["find", 1], ["find", 2], ["after", 1, 5]]
