@@ -43,6 +43,7 @@ else()
     target_compile_options(signet_flags INTERFACE -fcf-protection=full)
   endif()
   add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code)
+  add_link_options($<$<CXX_COMPILER_ID:Clang>:-Wno-unused-command-line-argument>)  # -pie does not apply to static bots and modules
 endif()
 if(SIGNET_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
