@@ -1,6 +1,5 @@
 """What the conformance suite cannot express about workflows in Python: handles, misuse, old nodes and the schedule vectors."""
 import asyncio
-import contextlib
 import datetime
 import json
 import pathlib
