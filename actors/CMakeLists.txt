@@ -5,7 +5,7 @@ file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 set(decisions
   bots/actor_turns.cpp bots/conversation_mail.cpp bots/conversation_order.cpp bots/conversation_troubles.cpp bots/journal.cpp bots/mail_content.cpp
   bots/query_rules.cpp bots/cancellations.cpp bots/conversation_admission.cpp bots/delayed_tells.cpp bots/recurring_timers.cpp bots/ready_queue.cpp bots/turn_requests.cpp
-  bots/pinned_hosts.cpp bots/placed_hosts.cpp requests/request_progress.cpp bots/turn_inputs.cpp bots/turn_runs.cpp bots/unwritten_rows.cpp
+  bots/pinned_hosts.cpp bots/placed_hosts.cpp requests/request_progress.cpp bots/turn_inputs.cpp bots/turn_runs.cpp bots/turn_checkpoints.cpp bots/checkpoint_waits.cpp bots/unwritten_rows.cpp
   bots/bot_core.cpp bots/bot_hosts.cpp bots/conversation_queue.cpp bots/stored_bot.cpp bots/turn_judge.cpp clock/judged_clock.cpp
   delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp

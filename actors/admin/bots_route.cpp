@@ -278,8 +278,9 @@ private:
     const auto user = id<permalink>(asked.user);
     if (user.is_zero())
       return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was cancelled");
-    const auto answer = propose_and_wait(*route_.system, route_.replica,
-                                         bot_ordered_entry({who_, bot_order_given::kind::cancel, 0, user}), true);
+    bot_order_given order{who_, bot_order_given::kind::cancel, 0, user};
+    order.step = find_turn_to_abort(txn_, who_, user);
+    const auto answer = propose_and_wait(*route_.system, route_.replica, bot_ordered_entry(order), true);
     return answer.and_then([&](const entry_result& applied) {
       return explain_cancellation(route_.store->read(), who_, user, applied.code).map([&] {
         return api::applied{.index = value(applied.index), .epoch = applied.epoch};

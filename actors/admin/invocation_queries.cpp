@@ -6,6 +6,7 @@
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
+#include "storage/views/level.hpp"
 
 #include <set>
 
@@ -130,12 +131,22 @@ std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const 
   return {missing.begin(), missing.end()};
 }
 
+std::uint64_t find_turn_to_abort(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
+  const auto conversation = storage::read_conversation(txn, bot, user);
+  if (conversation.attempts == 0 || storage::find_level(txn) < storage::level_of_checkpoints)
+    return 0;
+  const auto suspended = storage::read_open_work(txn, bot, user).suspended;
+  const bool can_be_told = suspended && suspended->steps > 0 &&
+                           !storage::get<storage::table::bot_timer_names>(txn, {bot, user, std::string{cancel_timer}});
+  return can_be_told ? 0 : conversation.turn + 1;
+}
+
 status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code) {
   const auto suspended = storage::read_open_work(txn, bot, user).suspended;
   if (code == ec::not_found)
     return fail(code, suspended && suspended->steps == 0
                           ? "the suspended handler has no journal, so it cannot be cancelled; it ends at its deadline"
-                          : "no invocation is suspended there, so nothing was cancelled");
+                          : "no invocation is suspended there and no turn is failing, so nothing was cancelled");
   if (suspended && suspended->steps > 0 && suspended->calls && stored_journal(txn, bot, user, *suspended).steps.empty())
     return fail(ec::not_found, "the journal of the suspended handler was erased, so it cannot compensate; it becomes a "
                                "dead letter as soon as its actor runs");

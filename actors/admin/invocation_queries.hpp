@@ -23,6 +23,9 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
 /// The kinds that the current release lacks, and that a release with pinned invocations declares or whose actors have
 /// mail or timers.
 std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const permalink& bot);
+/// The number of the failing turn that a cancellation gives up. 0: there is none, or a suspended handler is to be told
+/// first, so that it can compensate.
+std::uint64_t find_turn_to_abort(const storage::read_txn& txn, const permalink& bot, const permalink& user);
 /// What the result `code` of an order to cancel means. `txn` is from after that order.
 status explain_cancellation(const storage::read_txn& txn, const permalink& bot, const permalink& user, ec code);
 /// What a removal would delete.

@@ -78,13 +78,21 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
           .reply_to = content.reply_to};
 }
 
+/// See delay_row.
+std::uint64_t delay_of(const bot_scene& scene, const turn_so_far& of, const bots::turn_result& result) {
+  if (result.journal && result.journal->continues)
+    return of.inputs->journal.delay_ms;
+  return of.has_fixed_time() && !of.is_given_up() ? value(std::max(scene.now.wall, of.turn.now)) - value(of.turn.now)
+                                                  : 0;
+}
+
 /// Puts what a result brings about into its turn.
 class result_writer {
 public:
   result_writer(bot_scene& scene, conversation_queue& queue, const turn_so_far& of, const bots::turn_result& result,
                 bot_turn& turn)
       : scene_{scene}, queue_{queue}, where_{*queue.find(turn.user)}, of_{of}, inputs_{*of.inputs}, result_{result},
-        turn_{turn} {}
+        turn_{turn}, delay_ms_{delay_of(scene, of, result)} {}
 
   /// Why the turn has failed; nothing: it has not.
   std::optional<std::string> add_mail() {
@@ -100,7 +108,7 @@ public:
       auto& out = turn_.mail.emplace_back(
           bot_mail{to->id,
                    mail.actor,
-                   {static_cast<mail_head::kind>(mail.kind), mail.call, mail.deadline, about(mail.about)},
+                   {static_cast<mail_head::kind>(mail.kind), mail.call, delayed(mail.deadline), about(mail.about)},
                    {}});
       mail_content content{mail.type, mail.body};
       if (scene_.has_journals)
@@ -123,7 +131,8 @@ public:
       try {
         const auto due =
             timer.repeat ? bots::next_run(*timer.repeat, turn_.now, turn_.now) : timer.due.value_or(wall_ms{});
-        turn_.timers.push_back({timer.name, due, timer.payload});
+        turn_.timers.push_back(
+            {timer.name, is_deadline_without_journal(timer.name) ? delayed(due) : due, timer.payload});
       } catch (const std::invalid_argument& why) {
         return why.what();
       }
@@ -131,11 +140,10 @@ public:
     std::set<std::string_view> set_later;
     for (auto at = turn_.timers.size(); scene_.has_journals && at-- > 0;)
       if (const auto& timer = turn_.timers[at];
-          set_later.insert(timer.name).second && value(timer.due) != 0 &&
-          (timer.name != legacy_deadline_timer || result_.journal || !storage::makes_call(turn_)))
+          set_later.insert(timer.name).second && value(timer.due) != 0 && !is_deadline_without_journal(timer.name))
         turn_.rows
             .emplace_back(timer_origin_row(
-                timer, {turn_.now, extend_path(path(), "timer " + timer.name), result_.timers[at].repeat}))
+                timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name), result_.timers[at].repeat}))
             .about = about({});
     return std::nullopt;
   }
@@ -159,6 +167,8 @@ public:
       turn_.timers.push_back({std::string{ask_timer}, {}, {}});
     if (update == suspend)
       return add_step();
+    if (delay_ms_ > 0 && of_.checkpoints && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
+      turn_.rows.push_back(delay_row(checkpoint_prefix(of_.checkpoints->owner()), {}, delay_ms_));
     if (ends)
       turn_.marks.journal = journal_change::ends;
     return std::nullopt;
@@ -166,6 +176,12 @@ public:
 
 private:
   permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
+
+  wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
+
+  bool is_deadline_without_journal(std::string_view timer) const {
+    return timer == legacy_deadline_timer && !result_.journal && storage::makes_call(turn_);
+  }
 
   const std::string& path() {
     if (path_.empty())
@@ -232,12 +248,13 @@ private:
     const bool continues = result_.journal->continues;
     add_step_rows(step,
                   {id, continues ? before.last_number : turn_.number, before.steps.size(),
-                   continues ? before.path : path(), person},
+                   continues ? before.path : path(), person, delay_ms_},
                   turn_.rows);
     if (const auto wait = bots::suspension_of(result_); wait.blocks)
-      turn_.timers.push_back({std::string{deadline_timer}, wait.deadline, to_bytes(as_bytes(wait.callees))});
+      turn_.timers.push_back({std::string{deadline_timer}, delayed(wait.deadline), to_bytes(as_bytes(wait.callees))});
     else if (value(wait.deadline) != 0)
-      turn_.timers.push_back({std::string{ask_timer}, wait.deadline, to_bytes(as_bytes(std::to_string(turn_.number)))});
+      turn_.timers.push_back(
+          {std::string{ask_timer}, delayed(wait.deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
     turn_.marks.journal = journal_change::suspends;
     return std::nullopt;
   }
@@ -249,6 +266,7 @@ private:
   const turn_inputs& inputs_;
   const bots::turn_result& result_;
   bot_turn& turn_;
+  std::uint64_t delay_ms_;
   std::string path_;
   std::map<std::string, std::size_t> sent_; // by address and type
 };

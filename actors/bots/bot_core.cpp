@@ -45,6 +45,7 @@ std::vector<bot_order> bot_core::step(bot_event event, moment now) {
     claim();
   }
   if (phase_ == phase::working) {
+    scene_.has_checkpoints = scene_.has_checkpoints || (scene_.has_journals && scene_.reads.level() >= storage::level_of_checkpoints);
     hosts_.step();
     queue_.step();
     hosts_.begin_turns();
@@ -206,6 +207,7 @@ void bot_core::refused(const entry_result& answer) {
 void bot_core::on(bot_woken&&) { queue_.woken(); }
 
 void bot_core::on(bot_changed&&) {
+  ++scene_.changes;
   if (phase_ == phase::resting && term_ != 0)
     return claim();
   if (phase_ != phase::working)

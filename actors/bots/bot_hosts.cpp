@@ -21,8 +21,10 @@ constexpr std::string_view out_of_memory = "std::bad_alloc";
 } // namespace
 
 void bot_hosts::begin_turns() {
-  begin_placed_turns();
-  begin_isolated_turns();
+  do {
+    begin_placed_turns();
+    begin_isolated_turns();
+  } while (std::exchange(has_given_up_turns_, false));
   run_pinned_turns();
 }
 
@@ -91,8 +93,11 @@ void bot_hosts::run(std::uint64_t host, turn_so_far what, conversation& where) {
   work.expected_ms = expected_ms(where);
   here.expected_ms += work.expected_ms;
   what.id = where.running = queue_.next_turn_id();
-  drop_erased_rows(scene_.reads, what);
+  const bool has_lost_rows = drop_erased_rows(scene_.reads, what);
+  const bool has_same_inputs = std::exchange(what.changes, scene_.changes) == scene_.changes && !has_lost_rows;
   auto order = order_for(scene_, where, what);
+  if (auto sent = std::exchange(what.sent, {}); has_same_inputs && !what.is_given_up())
+    order.sent = std::move(sent);
   order.host = host;
   order.id = what.id;
   order.cpu_ms_max = is_wary(host) ? std::max(longest_cpu_ms_ * 4, scene_.rules.wary_cpu_ms) : 0;
@@ -236,6 +241,7 @@ void bot_hosts::end_overdue_host(std::uint64_t id) {
 }
 
 void bot_hosts::step() {
+  answer_checkpoints();
   end_overdue_turns();
   make_way_in_ward();
   // A new release gets new hosts. The old ones finish what they have begun, and so do those of a node that leaves.
@@ -317,7 +323,7 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
     found->suspect = found->suspect || whose == fault::unknown || at_fault;
     if (at_fault && (whose != fault::overdue || turn.in_full))
       queue_.fail_turn(turn.begun, why);
-    else if (turn.begun.is_given_up() || turn.begun.turn.outside != found->ahead.outside)
+    else if (turn.begun.is_given_up() || turn.begun.has_fixed_time() || turn.begun.turn.outside != found->ahead.outside)
       queue_.run_again(turn.begun); // what it has got from outside is not asked for twice
     else
       queue_.list(turn.user, *found);

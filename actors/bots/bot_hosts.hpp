@@ -35,6 +35,7 @@ public:
   void on(bot_host_overdrawn&& event);
   void on(bot_turn_ended&& event);
   void on(bot_range_read&& event);
+  void on(bot_checkpoint_asked&& event);
   void on(bot_nodes&& event);
   void on(bot_host_lost&& event);
   void on(bot_host_checked&& event);
@@ -126,9 +127,14 @@ private:
 
   // turn_runs.cpp
   void begin_turn(std::uint64_t host, const permalink& user, conversation& where);
+  void start_attempt(std::uint64_t host, turn_so_far what, conversation& where);
   void dispatch(std::uint64_t host, turn_so_far what, conversation& where);
   void conclude(std::uint64_t host, turn_so_far what, bots::turn_result result);
   std::optional<std::string> continue_turn(std::uint64_t host, turn_so_far& what, bots::turn_result& result);
+
+  // checkpoint_waits.cpp
+  void answer_checkpoints();
+  void restart_timeout(std::uint64_t host, std::uint64_t run);
 
   // pinned_hosts.cpp
   void run_pinned_turns();
@@ -138,6 +144,7 @@ private:
   bot_scene& scene_;
   conversation_queue& queue_;
   std::map<std::uint64_t, host> hosts_;
+  std::vector<answer_bot_checkpoint> checkpoint_waits_; // the answers that runs are waiting for, oldest first
   turn_requests requests_{scene_, queue_};
   std::map<std::pair<log_index, bool>, pinned_turns> pinned_; // by release, and whether they are suspects
   std::map<std::string, node> nodes_{{"", {}}};               // by name; empty: this one
@@ -148,6 +155,7 @@ private:
   std::uint64_t ward_ = 0;                                    // 0: none
   std::uint64_t last_host_ = 0;
   bool is_draining_ = false;
+  bool has_given_up_turns_ = false; // during begin_turns(), which then has to start their dead-letter handlers
   steady_ms wary_until_{};
   std::uint64_t longest_turn_ms_ = 0; // of those that succeeded, about
   std::uint64_t longest_cpu_ms_ = 0;  // the same of the CPU time

@@ -148,6 +148,8 @@ struct bot_turn_ended {
 };
 /// A run has read these rows while it was running. It precedes the end of that run.
 struct bot_range_read { std::uint64_t host = 0, id = 0; bots::row_range range; };
+/// A run has finished these effects, and waits for answer_bot_checkpoint.
+struct bot_checkpoint_asked { std::uint64_t host = 0, id = 0; std::vector<bots::outside_call> results; };
 /// The nodes on which new turns may begin. A node that is no longer listed finishes its turns, and then its hosts are stopped.
 struct bot_nodes {
   std::string self;
@@ -168,7 +170,7 @@ struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
                                bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
-                               bot_host_checked, bot_drains, bot_range_read>;
+                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 
@@ -204,7 +206,11 @@ struct run_bot_turn {
   turn_marks marks{};
   std::optional<cause_content> content{};  ///< nothing: what the views say
   std::vector<bots::journal_step> journal{};
+  bool has_checkpoints = false;
+  std::vector<bots::http_wanted> sent{};
 };
+/// Unless the results are durable, the run must end without acting further.
+struct answer_bot_checkpoint { std::uint64_t host = 0, id = 0; bool is_durable = false; };
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {
   std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests, deadlock, message_deleted
@@ -214,6 +220,6 @@ struct tell_of_bot {
 /// One at a time: another one is earlier, and replaces it. The tick may come before its time.
 struct wake_bot_at { steady_ms at{}; };
 using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, check_bot_host, run_bot_turn, fetch_for_bot,
-                               tell_of_bot, wake_bot_at>;
+                               tell_of_bot, wake_bot_at, answer_bot_checkpoint>;
 
 } // namespace signet

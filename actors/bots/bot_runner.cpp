@@ -259,7 +259,8 @@ host_listener bot_state::listener(std::uint64_t host) {
               held->emplace_back(bot_range_read{host, turn.id, turn.rows.back()});
             return has_read;
           },
-          [=](std::chrono::milliseconds time) { tell(bot_host_starved{host, static_cast<std::uint64_t>(time.count()), true}); }};
+          [=](std::chrono::milliseconds time) { tell(bot_host_starved{host, static_cast<std::uint64_t>(time.count()), true}); },
+          [=](bots::turn_result asked) { tell(bot_checkpoint_asked{host, asked.id, std::move(asked.outside)}); }};
 }
 
 /// On the thread of a host. While a turn runs, no other one of its conversation ends, so it sees what it would see on ours.
@@ -301,6 +302,13 @@ void bot_state::carry_out(const run_bot_turn& order) {
     host->second.run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
   else if (remote_)
     remote_->run(order.host, std::move(request), order.cpu_ms_max);
+}
+
+void bot_state::carry_out(const answer_bot_checkpoint& order) {
+  if (const auto host = hosts_.find(order.host); host != hosts_.end())
+    host->second.answer_checkpoint(order.id, order.is_durable);
+  else if (remote_)
+    remote_->answer_checkpoint(order);
 }
 
 void bot_state::carry_out(const fetch_for_bot& order) {

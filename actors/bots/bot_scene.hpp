@@ -67,7 +67,9 @@ struct bot_scene {
   random_source& random;
   bot_rules rules;
   bot_standing standing{};
-  bool has_journals = false; ///< the epoch was claimed at a feature level that has them
+  bool has_journals = false;    ///< the epoch was claimed at a feature level that has them
+  bool has_checkpoints = false; ///< for turns that start from now on
+  std::uint64_t changes = 0;    ///< counts deployments and orders of the operator, which include new settings
   bot_picture counts{};
   moment now{};                    ///< of this step
   std::vector<bot_order> orders{}; ///< of this step

@@ -39,7 +39,7 @@ void conversation_queue::forget() {
   ward_ready_.clear();
   unfinished_.clear();
   ward_unfinished_.clear();
-  snapshot_.clear();
+  awaiting_commit_.clear();
   later_.clear();
   rows_ahead_.clear();
   ended_.clear();
@@ -91,12 +91,14 @@ void conversation_queue::written(std::size_t count) {
     auto& conversation = found->second;
     --conversation.unwritten;
     conversation.moved = true;
-    if (turn.is_begin_record()) {
-      if (auto begun = snapshot_.extract(turn.user))
-        unfinished(conversation.suspect).push_back(std::move(begun.mapped()));
-    } else if (turn.what == bot_turn::outcome::failed) {
+    if (conversation.unwritten == 0)
+      if (auto waiting = awaiting_commit_.extract(turn.user))
+        unfinished(conversation.suspect).push_back(std::move(waiting.mapped()));
+    if (turn.what == bot_turn::outcome::failed && !turn.is_begin_record()) {
       conversation.not_before =
           std::max(scene_.after(scene_.rules.retry, turn.attempt), std::exchange(conversation.retry_at, {}));
+      if (is_aborted(turn.user, conversation))
+        conversation.not_before = scene_.now.steady;
       later_.emplace(conversation.not_before, turn.user);
     }
     users.push_back(turn.user);
@@ -133,7 +135,7 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
   if (const auto known = conversations_.find(user); known != conversations_.end())
     unload(known);
   ++state_of(kind_of(fresh.party.actor)).loaded;
-  snapshot_.erase(user);
+  awaiting_commit_.erase(user);
   timers_read_.reset(); // what else it had to do is read again
   timers_due_ = retries_asked_ = true;
   seals_read_.reset();
@@ -144,11 +146,15 @@ conversation_queue::conversation& conversation_queue::reload(const permalink& us
 /// This turn cannot count, so it has failed, and what its conversation did after it was in vain. The others stand.
 void conversation_queue::take_back(std::size_t at, const std::string& why) {
   auto turn = ended_[at].turn;
+  auto checkpoints = ended_[at].checkpoints;
+  if (checkpoints)
+    turn.outside = ended_[at].results;
+  std::erase_if(turn.rows, [](const bot_row_change& row) { return is_checkpoint_key(row.key); });
   reload(turn.user, at);
   turn.messages = 0;
   turn.audiences.clear();
   if (turn.what == bot_turn::outcome::set_aside) // the rest of its last word stands
-    return end_turn(std::move(turn), {});
+    return end_turn(std::move(turn), {}, std::move(checkpoints));
   turn.seals.clear();
   turn.timers.clear();
   turn.state.reset();
@@ -156,7 +162,7 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   turn.rows.clear();
   turn.reads.clear();
   turn.marks.journal = journal_change::unchanged;
-  fail_turn({std::move(turn)}, why);
+  fail_turn({.turn = std::move(turn), .checkpoints = std::move(checkpoints)}, why);
 }
 
 bool conversation_queue::drop_turns_of_erased() {
@@ -243,7 +249,9 @@ conversation_queue::conversation& conversation_queue::find_or_add(const permalin
     // Only an outage leads beyond the attempts of a program.
     conversation.suspect = conversation.ahead.attempts < scene_.standing.program.attempts_max;
     conversation.excused = conversation.suspect ? 0 : conversation.ahead.attempts;
-    conversation.not_before = scene_.after(scene_.rules.retry, conversation.ahead.attempts);
+    conversation.not_before = is_aborted(user, conversation)
+                                  ? scene_.now.steady
+                                  : scene_.after(scene_.rules.retry, conversation.ahead.attempts);
     later_.emplace(conversation.not_before, user);
   }
   return conversation;
@@ -318,10 +326,14 @@ void conversation_queue::let_go(const permalink& user) {
     unload(found);
 }
 
-void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages) {
+void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages,
+                                  std::optional<turn_checkpoints> checkpoints) {
   auto& conversation = conversations_.at(turn.user);
+  auto results = turn.outside;
+  if (auto final_checkpoints = checkpoints)
+    final_checkpoints->move_results_to_rows(turn);
   if (scene_.has_journals && turn.what != bot_turn::outcome::failed)
-    set_next_run(scene_, *this, turn);
+    set_next_run(scene_, *this, turn, checkpoints && checkpoints->has_fixed_time() ? scene_.now.wall : turn.now);
   if (const auto task = std::ranges::find(conversation.tasks, turn.cause);
       turn.what != bot_turn::outcome::failed && task != conversation.tasks.end()) {
     conversation.tasks.erase(task);
@@ -349,7 +361,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   ++conversation.unwritten;
   const auto user = turn.user;
   const auto size = size_of(turn, messages);
-  ended_.push_back({std::move(turn), std::move(messages), size});
+  ended_.push_back({std::move(turn), std::move(messages), size, std::move(checkpoints), std::move(results)});
   ended_bytes_ += size;
   rows_ahead_.add(ended_.back().turn);
   if (!ended_.back().turn.is_begin_record())

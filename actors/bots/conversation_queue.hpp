@@ -5,7 +5,9 @@
 
 #include "actors/bots/bot_scene.hpp"
 #include "actors/bots/ready_queue.hpp"
+#include "actors/bots/turn_checkpoints.hpp"
 #include "actors/bots/unwritten_rows.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <deque>
 #include <map>
@@ -28,9 +30,17 @@ struct turn_inputs {
 struct turn_so_far {
   bot_turn turn;
   std::vector<bots::row_range> rows{};
-  std::uint64_t id = 0;                        ///< it counts while this is `running` in its conversation
-  std::shared_ptr<const turn_inputs> inputs{}; ///< null: they are yet to be read
-  log_index fallback_release{};                ///< runs the turn, because the newest one cannot read its journal
+  std::uint64_t id = 0;                          ///< it counts while this is `running` in its conversation
+  std::shared_ptr<const turn_inputs> inputs{};   ///< null: they are yet to be read
+  log_index fallback_release{};                  ///< runs the turn, because the newest one cannot read its journal
+  std::optional<turn_checkpoints> checkpoints{}; ///< nothing: the turn has started below feature level 4
+  std::vector<bots::http_wanted> sent{};         ///< after the last run; the next one compares its requests with them
+  std::uint64_t changes = 0;                     ///< bot_scene::changes at the last run
+  bool may_act() const {
+    return checkpoints && !(turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED")) ? checkpoints->cover(turn)
+                                                                                : turn.marks.begun;
+  }
+  bool has_fixed_time() const { return checkpoints && checkpoints->has_fixed_time(); }
   bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
 };
 
@@ -75,6 +85,9 @@ public:
     bot_turn turn;
     std::vector<bots::outgoing> messages;
     std::size_t size_bytes = 0;
+    // As they were before the results were moved to rows, because apply may refuse the turn.
+    std::optional<turn_checkpoints> checkpoints{};
+    std::vector<bot_outside_call> results{};
   };
 
   explicit conversation_queue(bot_scene& scene) : scene_{scene} {}
@@ -107,15 +120,18 @@ public:
   /// The rows of the store, and of turns that are not durable yet.
   row_scan rows_of(const permalink& user) const;
   const unwritten_rows& rows_ahead() const { return rows_ahead_; }
-  /// Records in the log that this turn is about to act outside. It runs again when that is durable.
-  void record_snapshot(turn_so_far what);
+  /// Pins a running turn in the log, and records those of `results` that the log lacks.
+  void add_checkpoint(turn_so_far& what, std::span<const bot_outside_call> results);
+  /// Whether an operator has cancelled the failing turn of this conversation.
+  bool is_aborted(const permalink& user, const conversation& what) const;
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
   void reject_turn(bot_turn turn, std::string_view error);
-  void end_turn(bot_turn turn, std::vector<bots::outgoing> messages);
+  void end_turn(bot_turn turn, std::vector<bots::outgoing> messages, std::optional<turn_checkpoints> checkpoints = {});
   void fail_turn(turn_so_far what, std::string_view error, std::string_view trace = {},
                  const bots::failure_rule& rule = {});
   /// Turns that have begun and need another run; they come before ready().
   std::deque<turn_so_far>& unfinished(bool suspects) { return suspects ? ward_unfinished_ : unfinished_; }
+  /// A turn that is pinned waits until its checkpoints are durable.
   void run_again(turn_so_far what);
   std::uint64_t next_turn_id() { return ++last_turn_; }
 
@@ -207,7 +223,8 @@ private:
   mail_place mail_seen_{};
   bool mail_arrived_ = false; // there may be more behind mail_seen_
   std::deque<turn_so_far> unfinished_, ward_unfinished_;
-  std::unordered_map<permalink, turn_so_far, id_hash> snapshot_; // they wait until their beginning is durable
+  std::unordered_map<permalink, turn_so_far, id_hash>
+      awaiting_commit_; // they run again when their checkpoints are durable
   std::uint64_t last_turn_ = 0;
   struct streak {
     std::uint64_t turns = 0;

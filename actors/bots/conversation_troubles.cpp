@@ -5,6 +5,8 @@
 #include "actors/bots/turn_judge.hpp"
 #include "invocation_rules.hpp"
 
+#include <cassert>
+
 namespace signet {
 namespace {
 
@@ -16,18 +18,36 @@ constexpr std::size_t troubles_max = 64, outage_name_bytes_max = 64;
 void conversation_queue::run_again(turn_so_far what) {
   auto& where = conversations_.at(what.turn.user);
   what.id = where.running = next_turn_id();
-  unfinished(where.suspect).push_back(std::move(what));
+  const auto user = what.turn.user;
+  if (where.party.work.begun && where.unwritten > 0)
+    awaiting_commit_.insert_or_assign(user, std::move(what));
+  else
+    unfinished(where.suspect).push_back(std::move(what));
 }
 
-void conversation_queue::record_snapshot(turn_so_far what) {
-  what.turn.marks.begun = true;
-  auto record = what.turn;
+void conversation_queue::add_checkpoint(turn_so_far& what, std::span<const bot_outside_call> results) {
+  auto& turn = what.turn;
+  turn.marks.begun = true;
+  bot_turn record;
+  record.user = turn.user;
+  record.number = turn.number;
+  record.attempt = turn.attempt;
+  record.cause = turn.cause;
+  record.release = turn.release;
+  record.now = turn.now;
+  record.seed = turn.seed;
   record.what = bot_turn::outcome::failed;
-  record.outside.clear();
+  record.marks = turn.marks;
   record.marks.journal = journal_change::begins;
-  what.id = conversations_.at(record.user).running = next_turn_id();
-  snapshot_.insert_or_assign(record.user, std::move(what));
+  if (what.checkpoints)
+    record.rows = what.checkpoints->next_rows(turn, results);
+  assert(what.id != 0);
+  conversations_.at(turn.user).running = what.id;
   end_turn(std::move(record), {});
+}
+
+bool conversation_queue::is_aborted(const permalink& user, const conversation& what) const {
+  return what.ahead.attempts > 0 && find_row(abort_key(what.ahead.turn + 1), rows_of(user));
 }
 
 void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
@@ -84,7 +104,7 @@ void conversation_queue::fail_turn(turn_so_far what, std::string_view error, std
     return run_again(std::move(what));
   if (what.is_given_up() && turn.cause.mail.answers)
     note_cancellation(scene_, *this, scene_.reads.content_of(turn.user, turn.cause, false).what, turn);
-  end_turn(std::move(turn), {});
+  end_turn(std::move(turn), {}, std::move(what.checkpoints));
 }
 
 /// A turn feeds a loop if it writes to the bot that has written, tells itself, or sets a timer that is due.

@@ -101,6 +101,8 @@ void bot_executor::take(const executor_message& message) {
     hosts_.erase(found);
   } else if (message.what == kind::run) {
     run(found->second, message);
+  } else if (message.what == kind::checkpoint_answer) {
+    found->second.process.answer_checkpoint(message.id, message.value != 0);
   } else if (message.what == kind::check) {
     const auto asked = found->second.runs.find(message.id);
     const auto answer = asked == found->second.runs.end() ? 0 : 1 + awake_ms() - asked->second.since_ms;
@@ -163,6 +165,9 @@ host_listener bot_executor::listener(std::uint64_t id) {
   };
   out.starting = [=](std::chrono::milliseconds time) {
     tell({kind::starved, id, 1, static_cast<std::uint64_t>(time.count())});
+  };
+  out.checkpoint = [=](const bots::turn_result& asked) {
+    tell({kind::checkpoint, id, asked.id, 0, bots::to_line(asked, {})});
   };
   out.overdrawn = [=] { tell({kind::overdrawn, id}); };
   return out;

@@ -47,7 +47,7 @@ bytes executor_message::encode() const {
 }
 
 std::optional<executor_message> executor_message::decode(bytes_view raw) {
-  if (raw.size() < executor_message_head_bytes || kind{raw[0]} > kind::said)
+  if (raw.size() < executor_message_head_bytes || kind{raw[0]} > kind::checkpoint_answer)
     return std::nullopt;
   return executor_message{kind{raw[0]}, read_u64(&raw[1]), read_u64(&raw[9]), read_u64(&raw[17]),
                           std::string{as_text(raw.subspan(executor_message_head_bytes))}};

@@ -51,6 +51,9 @@ struct executor_message {
     overdrawn,
     checked, ///< id: the run; value: 1 + bot_host_checked::held_ms, or 0
     said,    ///< text: a line of the program's log
+    // from feature level 4 on
+    checkpoint,        ///< to the leader; text: the program's line
+    checkpoint_answer, ///< to the executor; id: the run; value: 1 if the results are durable
   };
   kind what{};
   std::uint64_t host = 0, id = 0, value = 0;

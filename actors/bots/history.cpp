@@ -16,6 +16,7 @@
 #include "storage/log/event_log.hpp"
 #include "messages/entries/entry_reader.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/checkpoint_rows.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -55,6 +56,8 @@ public:
     auto first_part = committed->turns.size();
     for (const auto& turn : committed->turns) {
       const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
+      if (turn.user == user_)
+        take_checkpoints(turn);
       if (turn.user == user_ && turn.what != bot_turn::outcome::failed &&
           !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.values,
                  entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_}))
@@ -92,6 +95,7 @@ private:
     rows_.clear();
     settings_ = {};
     work_ = {};
+    checkpoints_.clear();
     return more;
   }
 
@@ -109,7 +113,37 @@ private:
     return more;
   }
 
-  bool count(const found_turn& found) {
+  /// A later row of the same key replaces one that apply has refused.
+  void take_checkpoints(const bot_turn& turn) {
+    for (const auto& row : turn.rows)
+      if (is_checkpoint_key(row.key) && !is_delay_key(row.key) && turn.number > counted_)
+        checkpoints_.insert_or_assign(row.key, std::pair{turn.number, row});
+  }
+
+  /// Gives the turn the results that its checkpoints hold. False: some are gone.
+  bool add_results(bot_turn& turn, bool follows_pruned) {
+    const auto prefix = checkpoint_prefix(storage::checkpoint_owner(work_, turn.number, retried_by(turn)));
+    std::vector<bot_outside_call> results;
+    std::map<std::uint64_t, std::uint32_t> rows_by_turn;
+    bool whole = true;
+    for (auto next = checkpoints_.lower_bound(prefix); next != checkpoints_.end() && next->first.starts_with(prefix);) {
+      const auto& [number, row] = next->second;
+      if (number > turn.number)
+        break;
+      const auto checkpoint = storage::decode_checkpoint(row);
+      whole = whole && checkpoint && checkpoint->sequence == rows_by_turn[number]++ && !storage::is_erased(store_.read(), row.about);
+      if (whole)
+        merge_results(results, checkpoint->results);
+      next = turn.what == bot_turn::outcome::done ? checkpoints_.erase(next) : std::next(next);
+    }
+    merge_results(results, std::move(turn.outside));
+    turn.outside = std::move(results);
+    return whole && (!rows_by_turn.empty() || !turn.marks.begun || !follows_pruned);
+  }
+
+  bool count(found_turn found) {
+    const bool follows_pruned = level_ >= storage::level_of_checkpoints && std::exchange(counted_at_, found.index) < front_;
+    const bool has_results = add_results(found.turn, follows_pruned);
     if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
       memory_gone_ = true;
     const auto& cause = found.turn.cause;
@@ -123,7 +157,8 @@ private:
     out.result = result_of(found.turn);
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_pruned(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
-    const bool whole = add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
+    const bool whole = has_results && add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
+    remove_delay(found.turn, out.result);
     without_handler_ += found.turn.seed == seed_without_handler ? 1 : 0;
     remember(found);
     return !whole || visit_(out);
@@ -230,6 +265,15 @@ private:
     return out;
   }
 
+  static void remove_delay(const bot_turn& turn, bots::turn_result& from) {
+    const auto delay_ms = find_delay(turn);
+    for (auto& mail : from.mail)
+      mail.deadline = bots::without_delay(mail.deadline, delay_ms);
+    for (auto& timer : from.timers)
+      if (timer.due && timer.name == legacy_deadline_timer && turn.marks.journal == journal_change::unchanged)
+        timer.due = bots::without_delay(*timer.due, delay_ms);
+  }
+
   static bots::turn_result result_of(const bot_turn& turn) {
     bots::turn_result out;
     out.id = turn.number;
@@ -273,7 +317,7 @@ private:
     if (turn.what == bot_turn::outcome::set_aside && turn.cause.letter == 0)
       letters_.emplace_back(turn.cause, kept);
     for (std::size_t i = 0; i < turn.rows.size(); ++i)
-      if (found.lacks(turn.mail.size() + i) || turn.rows[i].value.data.empty())
+      if (found.lacks(turn.mail.size() + i) || turn.rows[i].value.data.empty() || is_checkpoint_key(turn.rows[i].key))
         rows_.erase(turn.rows[i].key);
       else
         rows_[turn.rows[i].key] = seen_row(turn.rows[i]);
@@ -292,7 +336,8 @@ private:
   stored_bot stored_;
   permalink bot_, user_;
   const std::function<bool(const past_turn&)>& visit_;
-  log_index front_;
+  log_index front_, counted_at_{};
+  std::map<std::string, std::pair<std::uint64_t, bot_row_change>> checkpoints_;  // by key, with the number of their turn
   std::uint64_t epoch_ = 0, counted_ = 0, without_handler_ = 0;
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer

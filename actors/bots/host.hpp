@@ -33,6 +33,8 @@ struct host_listener {
   std::function<bool(bots::turn_request& turn, const bots::rows_wanted&)> read_rows{};
   /// The program has left its first request unread for so long, which counts against no turn. Empty: reported as `starved`.
   std::function<void(std::chrono::milliseconds)> starting{};
+  /// A running turn has finished the effects in `outside`, and waits for answer_checkpoint(). Empty: turns ask with their results.
+  std::function<void(bots::turn_result)> checkpoint{};
 };
 
 class bot_host {
@@ -41,6 +43,7 @@ public:
   virtual ~bot_host() = default;
   /// `cpu_max`: who needs more CPU time for this turn is told of (overdrawn), not stopped; 0: any.
   virtual void run(bots::turn_request request, std::chrono::milliseconds cpu_max = {}) = 0;
+  virtual void answer_checkpoint(std::uint64_t /*run*/, bool /*is_durable*/) {}
   /// Whether the program is still in its start-up code, or has ended there. It may be given turns meanwhile.
   virtual bool is_loading() const { return false; }
 };

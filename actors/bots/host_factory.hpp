@@ -13,6 +13,7 @@ public:
   local_host(std::unique_ptr<bot_host> host, std::string files) : host_{std::move(host)}, files_{std::move(files)} {}
   /// As bot_host::run. The caller has put the bot's settings into the request, and this adds the directory of files.
   void run(bots::turn_request request, std::chrono::milliseconds cpu_max = {});
+  void answer_checkpoint(std::uint64_t run, bool is_durable) { host_->answer_checkpoint(run, is_durable); }
   bool is_loading() const { return host_->is_loading(); }
 
 private:

@@ -10,6 +10,7 @@ namespace {
 using storage::append_field, storage::text_field;
 
 constexpr std::size_t place_digits = 4;
+constexpr char delay_suffix = 'w'; ///< every other key of the node ends in a hexadecimal digit
 static_assert(bots::row_bytes_max + bots::key_bytes_max + 64 < actor_content_bytes_max);
 
 std::string place_text(std::size_t number) {
@@ -23,6 +24,7 @@ struct stored_step {
   bytes main{};
   std::vector<bots::table_row> rows{};
   permalink about{};
+  std::uint64_t delay_ms = 0;
 };
 
 bots::table_row decode_read_row(bytes_view raw) {
@@ -44,6 +46,7 @@ bool add_step(stored_step stored, journal& to) {
   step.request = as_text(in.rest());
   step.rows = std::move(stored.rows);
   to.about = stored.about;
+  to.delay_ms = stored.delay_ms;
   to.size_bytes += bots::size_of(step);
   return in.good();
 }
@@ -72,6 +75,8 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
       stored.emplace_back();
     if (row.key[prefix.size() + place_digits] == 'r') {
       stored.back().rows.push_back(decode_read_row(row.value.data));
+    } else if (is_delay_key(row.key)) {
+      stored.back().delay_ms = storage::reader{row.value.data}.u64();
     } else {
       append(stored.back().main, row.value.data);
       stored.back().about = row.about;
@@ -99,6 +104,8 @@ void add_step_rows(const bots::journal_step& step, const step_place& place, std:
     const auto part = bytes_view{main}.subspan(at, std::min(bots::row_bytes_max, main.size() - at));
     into.push_back({prefix + 'm' + place_text(at / bots::row_bytes_max), place.about, {false, to_bytes(part)}});
   }
+  if (place.delay_ms > 0)
+    into.push_back(delay_row(prefix, place.about, place.delay_ms));
   for (std::size_t number = 0; const auto& row : step.rows) {
     bytes raw;
     append_field(raw, as_bytes(row.key));
@@ -117,6 +124,21 @@ bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& ori
   append_place(raw, origin.place);
   raw.push_back(origin.was_cancelled ? 1 : 0);
   return {journal_prefix(invocation), {}, {false, std::move(raw)}};
+}
+
+bot_row_change delay_row(const std::string& prefix, const permalink& about, std::uint64_t delay_ms) {
+  bytes raw;
+  append_u64(raw, delay_ms);
+  return {prefix + delay_suffix, about, {false, std::move(raw)}};
+}
+
+bool is_delay_key(std::string_view key) { return is_key_of_node(key) && key.ends_with(delay_suffix); }
+
+std::uint64_t find_delay(const bot_turn& turn) {
+  for (const auto& row : turn.rows)
+    if (is_delay_key(row.key))
+      return storage::reader{row.value.data}.u64();
+  return 0;
 }
 
 std::optional<bytes> find_row(const std::string& key, const row_scan& rows) {
@@ -201,8 +223,10 @@ std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn
 void name_resumption(const journal& of, bots::turn_cause& cause, std::string& timer_id) {
   if (auto* mail = std::get_if<bots::actor_mail>(&cause))
     mail->id = extend_path(of.path, "resumed");
-  else if (std::holds_alternative<bots::timer_fired>(cause))
+  if (auto* timer = std::get_if<bots::timer_fired>(&cause)) {
     timer_id = extend_path(of.path, "resumed");
+    timer->due = bots::without_delay(timer->due, of.delay_ms);
+  }
 }
 
 } // namespace signet

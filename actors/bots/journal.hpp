@@ -6,6 +6,7 @@
 //                          after an erasure
 //   PREFIX STEP m PART     the step, in parts that fit a row
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
+//   PREFIX STEP w          the delay of its wait, from feature level 4 on
 //
 // A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no
 // log index, so a turn that a restore repeats has the same path.
@@ -36,6 +37,7 @@ struct journal {
   permalink about{};                       ///< the person with whom it is erased
   std::optional<invocation_origin> origin{};
   std::size_t size_bytes = 0;
+  std::uint64_t delay_ms = 0; ///< of the last step
 };
 journal load_journal(const storage::invocation_row& invocation, const row_scan& rows);
 
@@ -44,9 +46,15 @@ struct step_place {
   std::size_t step = 0;
   std::string path;
   permalink about;
+  std::uint64_t delay_ms = 0;
 };
 void add_step_rows(const bots::journal_step& step, const step_place& place, std::vector<bot_row_change>& into);
 bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin);
+/// A program computes deadlines from the time of its turn, which checkpoints keep fixed through slow effects and
+/// retries. The node adds the time that has passed since, and hides this delay from the program.
+bot_row_change delay_row(const std::string& prefix, const permalink& about, std::uint64_t delay_ms);
+bool is_delay_key(std::string_view key);
+std::uint64_t find_delay(const bot_turn& turn);
 /// The value of one row of the node.
 std::optional<bytes> find_row(const std::string& key, const row_scan& rows);
 void append_place(bytes& to, const mail_place& place);
@@ -73,6 +81,7 @@ std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn
 /// The id of what a turn with this path brings about. 32 hexadecimal digits.
 std::string extend_path(std::string_view path, std::string_view what);
 /// Gives the answer or deadline that resumes a journal its id, which does not depend on what the callee has done.
+/// A deadline gets the time that the program has asked for.
 void name_resumption(const journal& of, bots::turn_cause& cause, std::string& timer_id);
 
 } // namespace signet

@@ -3,12 +3,13 @@
 #include "actors/bots/cpu_brake.hpp"
 #include "actors/bots/host.hpp"
 #include "actors/bots/line_buffer.hpp"
+#include "actors/bots/line_socket.hpp"
 #include "actors/bots/process_limits.hpp"
 #include "actors/bots/process_state.hpp"
-#include "actors/bots/row_server.hpp"
 #include "actors/bots/sandbox.hpp"
 #include "actors/bots/sandbox/unpacked_program.hpp"
 #include "actors/bots/start_timer.hpp"
+#include "checkpoint_lines.hpp"
 #include "row_lines.hpp"
 #include "signet/turn_json.hpp"
 
@@ -43,6 +44,8 @@ namespace signet {
 namespace {
 
 constexpr std::size_t said_line_bytes_max = 1'024;
+/// Enough for two keys in which every byte is escaped.
+constexpr std::size_t row_request_bytes_max = 8'192;
 /// What a program writes to its standard output beside results; then it is ended.
 constexpr std::size_t babble_bytes_max = 1U << 20;
 /// What is taken of its own log in each period; who says more waits, or is not heard.
@@ -115,12 +118,20 @@ public:
     }
     wake();
   }
+  void answer_checkpoint(std::uint64_t run, bool is_durable) override {
+    {
+      std::lock_guard lock{mutex_};
+      checkpoint_answers_.push_back({run, is_durable});
+    }
+    wake();
+  }
   bool is_loading() const override { return is_loading_ || is_starting_; }
 
 private:
   struct turn {
     bots::turn_request request;
     std::chrono::milliseconds cpu_max;
+    bool awaits_checkpoint = false;
   };
 
   void wake() {
@@ -186,7 +197,8 @@ private:
     started_ = descriptor{starts[0]};
     const descriptor its_started{starts[1]};
     const auto its_rows = listener_.read_rows ? rows_.open() : descriptor{};
-    if (listener_.read_rows && !its_rows)
+    const auto its_checkpoints = listener_.checkpoint ? checkpoints_.open() : descriptor{};
+    if ((listener_.read_rows && !its_rows) || (listener_.checkpoint && !its_checkpoints))
       return "it could not be started: socketpair: " + std::string{std::strerror(errno)};
     ::fcntl(channel_.get(), F_SETFL, O_NONBLOCK);
     ::fcntl(said_.get(), F_SETFL, O_NONBLOCK);
@@ -200,6 +212,8 @@ private:
     ::posix_spawn_file_actions_adddup2(&files, its_started.get(), sandbox_started_fd);
     if (its_rows)
       ::posix_spawn_file_actions_adddup2(&files, its_rows.get(), sandbox_rows_fd);
+    if (its_checkpoints)
+      ::posix_spawn_file_actions_adddup2(&files, its_checkpoints.get(), sandbox_checkpoints_fd);
     posix_spawnattr_t how;
     ::posix_spawnattr_init(&how);
     sigset_t none, all;
@@ -210,7 +224,7 @@ private:
     ::posix_spawnattr_setpgroup(&how, 0);
     ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
     auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files,
-                                    static_cast<bool>(its_rows)});
+                                    static_cast<bool>(its_rows), static_cast<bool>(its_checkpoints)});
     words.insert(words.begin(), program_.launcher);
     std::vector<char*> arguments;
     for (auto& word : words)
@@ -295,7 +309,8 @@ private:
                       {channel_.get(), static_cast<short>(POLLIN | (may_write() == 0 ? 0 : POLLOUT)), 0},
                       {listens ? said_.get() : -1, POLLIN, 0},
                       {started_.get(), 0, 0},
-                      rows_.awaited()};
+                      rows_.awaited(),
+                      checkpoints_.awaited()};
       const bool muted = said_.get() >= 0 && !listens;
       const bool is_watched = !open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0);
       const auto wait = is_watched || is_loading_ ? watch_period : muted || !open_.empty() ? starving_period : memory_period;
@@ -311,7 +326,9 @@ private:
       if (all[2].revents != 0)
         hear();
       if (all[4].revents != 0)
-        rows_.serve([this](std::string_view line) { return answer_read(line); });
+        rows_.serve([this](std::string_view line) { rows_.send(answer_read(line)); });
+      if (all[5].revents != 0)
+        checkpoints_.serve([this](std::string_view line) { take_checkpoint(line); });
       if ((all[1].revents & (POLLIN | POLLHUP | POLLERR)) != 0) {
         std::string problem;
         if (!read_results(problem)) {
@@ -354,6 +371,7 @@ private:
   void take_requests() {
     std::uint64_t count = 0;
     [[maybe_unused]] auto n = ::read(alarm_.get(), &count, sizeof count);
+    send_checkpoint_answers();
     is_outdated_ = is_outdated_ || (program_.manifest.network && name_files_ != name_files_now());
     if (is_outdated_)
       return;
@@ -364,7 +382,7 @@ private:
     }
     if (open_.empty())
       used_before_ = cpu_time_of(child_);
-    for (auto& [request, cpu_max] : news) {
+    for (auto& [request, cpu_max, awaits_checkpoint] : news) {
       out_ += bots::to_line(request);
       out_ += '\n';
       if (requests_taken_++ == 0) {
@@ -434,6 +452,30 @@ private:
         return bots::to_line(request.rows.back());
     }
     return std::string{bots::read_declined};
+  }
+
+  /// A run has one open checkpoint at most, which bounds what a program can queue in the node.
+  void take_checkpoint(std::string_view line) {
+    auto asked = bots::read_checkpoint(line);
+    const auto id = bots::find_id(line);
+    const auto found = id ? open_.find(*id) : open_.end();
+    if (found == open_.end() || found->second.awaits_checkpoint)
+      return checkpoints_.close();
+    if (!asked || !found->second.request.checkpoints)
+      return checkpoints_.send(bots::to_line(bots::checkpoint_answer{found->first, false}));
+    found->second.awaits_checkpoint = true;
+    listener_.checkpoint(std::move(*asked));
+  }
+
+  void send_checkpoint_answers() {
+    std::vector<bots::checkpoint_answer> answers;
+    {
+      std::lock_guard lock{mutex_};
+      answers.swap(checkpoint_answers_);
+    }
+    for (const auto& answer : answers)
+      if (const auto found = open_.find(answer.id); found != open_.end() && std::exchange(found->second.awaits_checkpoint, false))
+        checkpoints_.send(bots::to_line(answer));
   }
 
   void take_result(std::string_view line) {
@@ -522,6 +564,7 @@ private:
   const descriptor alarm_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::mutex mutex_;
   std::deque<turn> requests_;
+  std::vector<bots::checkpoint_answer> checkpoint_answers_;
   bool stopping_ = false;
   std::atomic<bool> is_loading_{true};
   std::atomic<bool> is_starting_{false};  ///< it has left its first request unread
@@ -544,7 +587,7 @@ private:
   std::map<std::uint64_t, turn> open_;
   std::chrono::nanoseconds used_before_{};  ///< CPU time, when the oldest turn began
   std::chrono::nanoseconds used_at_results_{};  ///< the same when results were last received
-  row_server rows_;
+  line_socket rows_{row_request_bytes_max}, checkpoints_{bots::line_bytes_max};
   line_buffer results_, lines_;
   std::size_t babble_ = 0, lines_dropped_ = 0;
   bool has_explained_results_ = false, has_printed_ = false;

@@ -13,7 +13,7 @@ constexpr std::uint64_t fallback_ms = 3'600'000;
 
 } // namespace
 
-void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn) {
+void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn, wall_ms after) {
   const auto& cause = turn.cause;
   if (!is_timer(cause) || is_timer_of_node(cause.timer) || changes_timer(turn, cause))
     return;
@@ -21,7 +21,7 @@ void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn) {
   if (!origin || !origin->repeat)
     return;
   const auto& actor = queue.find(turn.user)->party.actor;
-  const auto now = std::max(turn.now, cause.due);
+  const auto now = std::max(after, cause.due);
   auto due = wall_ms{value(now) + fallback_ms};
   try {
     due = bots::next_run(*origin->repeat, cause.due, now);
@@ -33,7 +33,7 @@ void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn) {
   auto content = scene.reads.content_of(turn.user, cause, false);
   const auto& timer = turn.timers.emplace_back(
       bot_timer{cause.timer, due, std::move(std::get<bots::timer_fired>(content.what).payload)});
-  turn.rows.emplace_back(timer_origin_row(timer, {turn.now, origin->id, origin->repeat, true})).about =
+  turn.rows.emplace_back(timer_origin_row(timer, {after, origin->id, origin->repeat, true})).about =
       actor.empty() ? turn.user : permalink{};
 }
 

@@ -6,7 +6,7 @@
 namespace signet {
 
 /// Adds the next run to a turn that ends the run of a recurring timer, unless the turn has changed that timer.
-void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn);
+void set_next_run(bot_scene& scene, conversation_queue& queue, bot_turn& turn, wall_ms after);
 /// Whether set_next_run has added this timer to the turn.
 bool is_next_run(const bot_turn& turn, const bot_timer& timer);
 

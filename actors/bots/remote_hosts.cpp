@@ -1,6 +1,7 @@
 #include "actors/bots/remote_hosts.hpp"
 
 #include "actors/bots/host_factory.hpp"
+#include "checkpoint_lines.hpp"
 #include "signet/turn_json.hpp"
 
 #include <spdlog/spdlog.h>
@@ -146,6 +147,11 @@ void remote_hosts::run(std::uint64_t id, bots::turn_request request, std::uint64
   send(found->second.node, message);
 }
 
+void remote_hosts::answer_checkpoint(const answer_bot_checkpoint& order) {
+  if (const auto found = hosts_.find(order.host); found != hosts_.end())
+    send(found->second.node, {executor_message::kind::checkpoint_answer, order.host, order.id, order.is_durable});
+}
+
 void remote_hosts::check(const check_bot_host& order) {
   if (const auto found = hosts_.find(order.host); found != hosts_.end())
     send(found->second.node, {executor_message::kind::check, order.host, order.id});
@@ -185,6 +191,10 @@ void remote_hosts::take(const std::string& node, peer& from, executor_message me
     case lost: events_.emplace_back(bot_host_lost{id, std::move(message.text)}); break;
     case starved: events_.emplace_back(bot_host_starved{id, message.value, message.id != 0}); break;
     case overdrawn: events_.emplace_back(bot_host_overdrawn{id}); break;
+    case checkpoint:
+      events_.emplace_back(bot_checkpoint_asked{
+          id, message.id, bots::read_checkpoint(message.text).value_or(bots::turn_result{}).outside});
+      break;
     case checked:
       events_.emplace_back(
           bot_host_checked{id, message.id, message.value == 0 ? std::nullopt : std::optional{message.value - 1}});

@@ -34,6 +34,7 @@ public:
   /// These do nothing for a host that is not here.
   void stop(std::uint64_t host);
   void run(std::uint64_t host, bots::turn_request request, std::uint64_t cpu_ms_max);
+  void answer_checkpoint(const answer_bot_checkpoint& order);
   void check(const check_bot_host& order);
 
   /// For each other member, why it takes no turns; empty: it does.

@@ -6,6 +6,7 @@
 #include "actors/bots/sandbox/language_runtimes.hpp"
 #include "actors/bots/sandbox/limits.hpp"
 #include "actors/bots/sandbox/program_archive.hpp"
+#include "checkpoint_lines.hpp"
 #include "row_lines.hpp"
 
 #include <algorithm>
@@ -140,7 +141,8 @@ std::string variables_of(std::string_view bot) {
 
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
   std::vector<std::string> out{sandbox_word, rules.bot, std::to_string(rules.memory_mib),
-                               std::string{rules.network ? "network" : "no-network"} + (rules.reads_rows ? "+rows:" : ":") + rules.files,
+                               std::string{rules.network ? "network" : "no-network"} + (rules.has_checkpoints ? "+checkpoints" : "") +
+                                 (rules.reads_rows ? "+rows:" : ":") + rules.files,
                                std::to_string(::getpid())};
   out.insert(out.end(), rules.arguments.begin(), rules.arguments.end());
   return out;
@@ -180,6 +182,7 @@ int enter_sandbox(int argc, char** argv) {
   const auto memory_mib = std::strtoull(argv[3], nullptr, 10);
   const std::string grants = argv[4], files = grants.substr(std::min(grants.find(':'), grants.size() - 1) + 1);
   const bool network = grants.starts_with("network"), reads_rows = grants.substr(0, grants.find(':')).ends_with("+rows");
+  const bool has_checkpoints = grants.find("+checkpoints") < grants.find(':');
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     give_up("prctl", errno);
   if (std::to_string(::getppid()) != argv[5])
@@ -191,7 +194,9 @@ int enter_sandbox(int argc, char** argv) {
   // Whatever the node had open is not for the bot.
   ::fcntl(sandbox_started_fd, F_SETFD, FD_CLOEXEC);
   ::close(sandbox_files_fd);
-  if (::syscall(SYS_close_range, sandbox_rows_fd + (reads_rows ? 1 : 0), ~0U, 0) != 0)
+  if (!reads_rows)
+    ::close(sandbox_rows_fd);
+  if (::syscall(SYS_close_range, sandbox_checkpoints_fd + (has_checkpoints ? 1 : 0), ~0U, 0) != 0)
     give_up("closing the node's files", errno);
   if (::chdir("/") != 0)
     give_up("chdir", errno);
@@ -216,6 +221,8 @@ int enter_sandbox(int argc, char** argv) {
   auto variables = runtime_variables(memory_mib, directory);
   if (reads_rows)
     variables.push_back(std::string{bots::rows_variable} + "=" + std::to_string(sandbox_rows_fd));
+  if (has_checkpoints)
+    variables.push_back(std::string{bots::checkpoints_variable} + "=" + std::to_string(sandbox_checkpoints_fd));
   const auto own = variables_of(bot);
   for (char** each = environ; *each != nullptr; ++each)
     if (std::string_view{*each}.starts_with(own))

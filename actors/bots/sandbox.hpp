@@ -30,6 +30,7 @@ struct sandbox_rules {
   std::vector<std::string> arguments;  ///< of the program
   std::string files{};                 ///< a directory whose files it may read, as sandbox_files_path
   bool reads_rows = false;             ///< sandbox_rows_fd is open for it
+  bool has_checkpoints = false;        ///< sandbox_checkpoints_fd is open for it
 };
 
 /// A program as a file in memory that nobody can change any more; any number of processes may run it. None: errno says why.
@@ -48,8 +49,8 @@ inline constexpr int sandbox_started_fd = 4;
 /// By its descriptor, since the bot's user may not pass through the directories above.
 inline constexpr int sandbox_files_fd = 5;
 inline constexpr const char* sandbox_files_path = "/proc/self/fd/5";
-/// The program's end of a row_server.
-inline constexpr int sandbox_rows_fd = 6;
+/// The program's ends of two line_sockets.
+inline constexpr int sandbox_rows_fd = 6, sandbox_checkpoints_fd = 7;
 /// The arguments for the launcher, `signet`.
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules);
 inline constexpr const char* sandbox_word = "bot-sandbox";

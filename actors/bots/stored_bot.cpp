@@ -303,6 +303,8 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.journal = order.journal;
   out.begun = order.marks.begun;
   out.moved = order.marks.moved;
+  out.checkpoints = order.has_checkpoints;
+  out.sent = order.sent;
   if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(store_.read(), who_, order.user))
     out.state = {memory->json, memory->data};
   for (const auto& call : order.outside)

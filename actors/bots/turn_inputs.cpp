@@ -61,7 +61,30 @@ bool is_retried_elsewhere(const turn_inputs& inputs, const bot_turn& turn) {
   return !inputs.retried || is_elsewhere(*inputs.retried) || (turn.marks.resumes && is_elsewhere(*inputs.invocation));
 }
 
+/// The person whose erasure ends this turn. A turn that continues after an erasure must keep its results.
+permalink person_of_turn(const bot_party& party, const turn_so_far& what) {
+  if (party.actor.empty())
+    return what.turn.user;
+  const bool resumes = what.turn.marks.resumes;
+  if (resumes && !what.inputs->journal.about.is_zero())
+    return what.inputs->journal.about;
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  const bool needs_content =
+      mail != nullptr && (!mail->answers() || (resumes && mail->kind == bots::mail_kind::answer));
+  return needs_content && mail->personal ? mail->about : permalink{};
+}
+
 } // namespace
+
+void load_checkpoints(const conversation_queue& queue, const conversation_queue::conversation& where,
+                      turn_so_far& what) {
+  auto& turn = what.turn;
+  const auto owner = storage::checkpoint_owner(where.party.work, turn.number, what.inputs->retried);
+  auto& checkpoints = what.checkpoints.emplace(owner, person_of_turn(where.party, what));
+  // Otherwise any rows under this id are those of the previous turn, which apply has yet to delete.
+  if (where.party.work.begun || turn.cause.letter != 0)
+    checkpoints.restore(turn, queue.rows_of(turn.user));
+}
 
 bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
                              const conversation_queue::conversation& where, turn_so_far& what) {
@@ -158,6 +181,8 @@ void choose_release(bot_scene& scene, const conversation_queue::conversation& wh
 
 run_bot_turn order_for(const bot_scene& scene, const conversation_queue::conversation& where, const turn_so_far& what) {
   const auto& turn = what.turn;
+  auto marks = turn.marks;
+  marks.begun = what.may_act();
   return {.user = turn.user,
           .number = turn.number,
           .attempt = turn.attempt,
@@ -170,8 +195,9 @@ run_bot_turn order_for(const bot_scene& scene, const conversation_queue::convers
           .rows = what.rows,
           .given_up = what.is_given_up() ? std::optional{turn.error} : std::nullopt,
           .contract = scene.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
-          .marks = turn.marks,
-          .content = what.inputs->content};
+          .marks = marks,
+          .content = what.inputs->content,
+          .has_checkpoints = what.checkpoints.has_value()};
 }
 
 } // namespace signet

@@ -9,6 +9,9 @@ namespace signet {
 /// Reads the cause and the journal of a turn into `what`, and decides how it begins.
 bots::turn_start load_inputs(bot_scene& scene, const conversation_queue& queue,
                              const conversation_queue::conversation& where, turn_so_far& what);
+/// Continues from the checkpoints of earlier attempts, if there are any. Call it after load_inputs.
+void load_checkpoints(const conversation_queue& queue, const conversation_queue::conversation& where,
+                      turn_so_far& what);
 /// Whether an erasure has deleted the cause or the journal since the turn read them. Such a turn must neither run again
 /// nor commit; it begins again from the store, as after a failover.
 bool is_ended_by_erasure(bot_scene& scene, const conversation_queue& queue,

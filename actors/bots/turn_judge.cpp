@@ -14,8 +14,7 @@ constexpr std::size_t message_overhead_bytes = 512;
 
 bool is_text(std::string_view text, std::size_t size_bytes_max) { return is_clean_text(as_bytes(text), size_bytes_max); }
 
-bool calls_fit(const auto& calls) {
-  std::size_t size = 0;
+bool calls_fit(const auto& calls, std::size_t size = 0) {
   for (const auto& call : calls) {
     if (!is_text(call.name, 256))
       return false;
@@ -77,6 +76,17 @@ std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bo
 
 bool outside_fits(const bots::turn_result& result) { return calls_fit(result.outside); }
 bool outside_fits(const std::vector<bot_outside_call>& calls) { return calls_fit(calls); }
+
+bool keep_results(bot_turn& turn, std::vector<bot_outside_call> results) {
+  std::size_t size = 0;
+  for (const auto& each : turn.outside)
+    if (std::ranges::find(results, each.name, &bot_outside_call::name) == results.end())
+      size += each.name.size() + each.answer.size();
+  if (!calls_fit(results, size))
+    return false;
+  merge_results(turn.outside, std::move(results));
+  return true;
+}
 
 std::vector<bot_outside_call> outside_of(const bots::turn_result& result) {
   std::vector<bot_outside_call> out;

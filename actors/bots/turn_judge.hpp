@@ -12,6 +12,8 @@ std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bo
 /// Whether the outside calls alone are within theirs: they count also for a failed turn.
 bool outside_fits(const bots::turn_result& result);
 bool outside_fits(const std::vector<bot_outside_call>& calls);
+/// Adds results to those of the turn. False: they do not fit, and the turn is unchanged.
+bool keep_results(bot_turn& turn, std::vector<bot_outside_call> results);
 std::vector<bot_outside_call> outside_of(const bots::turn_result& result);
 
 /// What a turn takes in an entry, never less.

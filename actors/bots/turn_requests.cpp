@@ -31,9 +31,12 @@ std::optional<std::string> turn_requests::send(turn_so_far& what, bots::turn_res
     return final_error;
   }
   const auto id = queue_.find(what.turn.user)->running = what.id;
-  turns_.try_emplace(id, waiting_turn{std::move(what), result.rule, !result.http_first, orders.size()});
+  auto& waiting = turns_.try_emplace(id, waiting_turn{std::move(what), result.rule, !result.http_first, orders.size()})
+                      .first->second;
   for (auto& order : orders) {
     order.id = &order == orders.data() ? id : queue_.next_turn_id();
+    if (waiting.what.checkpoints && bots::is_external(order.wanted.request.url))
+      waiting.what.sent.push_back(order.wanted);
     requests_.try_emplace(order.id, request{id, order.wanted.name, order.wanted.request.url});
     scene_.orders.emplace_back(std::move(order));
   }
@@ -46,6 +49,8 @@ void turn_requests::on(bot_fetched&& event) {
   if (found == turns_.end())
     return;
   const bool is_answered = record(found->second, asked.mapped(), std::move(event));
+  if (is_answered && bots::is_external(asked.mapped().url))
+    checkpoint_response(found->second.what);
   const bool has_won = is_answered && !found->second.needs_all;
   if (--found->second.open > 0 && !has_won)
     return;
@@ -60,6 +65,14 @@ void turn_requests::on(bot_fetched&& event) {
     return queue_.run_again(std::move(turn.what));
   where->retry_at = scene_.now.steady + std::min(turn.retry_after_ms, retry_after_ms_max);
   fail(std::move(turn));
+}
+
+/// At once, so that a fault does not repeat this request while others of its group are still open.
+void turn_requests::checkpoint_response(turn_so_far& what) {
+  const auto* where = queue_.find(what.turn.user);
+  if (what.checkpoints && where != nullptr && where->running == what.id &&
+      !is_ended_by_erasure(scene_, queue_, *where, what))
+    queue_.add_checkpoint(what, what.turn.outside);
 }
 
 bool turn_requests::record(waiting_turn& to, const request& asked, bot_fetched event) {

@@ -36,6 +36,7 @@ private:
 
   /// Whether the response is now among the outside calls of the turn. Otherwise the failure is noted.
   static bool record(waiting_turn& to, const request& asked, bot_fetched event);
+  void checkpoint_response(turn_so_far& what);
   void fail(waiting_turn turn);
 
   bot_scene& scene_;

@@ -105,14 +105,14 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
     turn.outside = scene_.reads.outside_of(turn.cause.letter);
     reopen_safe_requests(turn.outside);
   }
-  std::erase_if(turn.outside, is_read); // each attempt reads anew
+  std::erase_if(turn.outside, is_read); // an attempt reads again unless a checkpoint holds the answer
   const auto start = load_inputs(scene_, queue_, where, what);
   using enum bots::turn_start::kind;
   const bool is_settled = start.what != is_rejected && settle_mail(scene_, queue_, what);
   if (start.what == runs)
     report_deleted_message(scene_, what);
   if (!is_settled && (start.what == runs || start.what == resumes))
-    return dispatch(host, std::move(what), where);
+    return start_attempt(host, std::move(what), where);
   turn.outside.clear();
   note_cancellation(scene_, queue_, what.inputs->content.what, turn);
   if (is_settled || start.what == is_skipped) {
@@ -127,6 +127,22 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, conversati
       turn.timers.push_back({std::string{deadline_timer}, {}, {}});
   }
   queue_.reject_turn(std::move(turn), start.error);
+}
+
+void bot_hosts::start_attempt(std::uint64_t host, turn_so_far what, conversation& where) {
+  if (scene_.has_checkpoints)
+    load_checkpoints(queue_, where, what);
+  auto& turn = what.turn;
+  const bool was_given_up = what.is_given_up();
+  if (!was_given_up && !queue_.is_aborted(turn.user, where))
+    return dispatch(host, std::move(what), where);
+  const auto error = was_given_up ? turn.error : std::string{bots::aborted_error};
+  const bots::failure_rule rule{.attempts = 1, .pause = was_given_up && turn.pause};
+  turn.what = bot_turn::outcome::done; // fail_turn sets it aside, and runs the dead-letter handler
+  choose_release(scene_, where, what);
+  has_given_up_turns_ = true;
+  queue_.fail_turn(std::move(what), error, {}, rule);
+  scene_.record_other_cause("a handler failed");
 }
 
 void bot_hosts::dispatch(std::uint64_t host, turn_so_far what, conversation& where) {
@@ -148,7 +164,9 @@ void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result
   const bool has_new_objects = asks_object || (!result.error && renew_objects(scene_.reads, queue_, result));
   if (has_new_objects && !outside_fits(result))
     result.error = "the objects that it reads hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
-  if (!result.error || outside_fits(result))
+  if (result.error && what.checkpoints && outside_fits(result)) // an unreadable result lacks those of its checkpoints
+    keep_results(what.turn, outside_of(result));
+  else if (!result.error || outside_fits(result))
     what.turn.outside = outside_of(result);
   // The result may contain rows that were erased during the run. Its effects are recorded, so they are not repeated.
   if (!result.error && (has_new_objects || drop_erased_rows(scene_.reads, what)))
@@ -165,8 +183,9 @@ void bot_hosts::conclude(std::uint64_t host, turn_so_far what, bots::turn_result
 std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_far& what, bots::turn_result& result) {
   auto& where = *queue_.find(what.turn.user);
   const auto& marks = what.turn.marks;
-  if (scene_.has_journals && !marks.begun && is_about_to_act_outside(result)) {
-    queue_.record_snapshot(std::move(what));
+  if (scene_.has_journals && is_about_to_act_outside(result) && !what.may_act()) {
+    queue_.add_checkpoint(what, what.turn.outside);
+    queue_.run_again(std::move(what));
   } else if (result.begin) {
     return "it asks to begin, and its request has not offered that";
   } else if (result.read) {
@@ -185,7 +204,7 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_so_
     if (auto wrong = take_result(scene_, queue_, what, result, turn))
       return wrong;
     where.suspect = where.suspect && what.is_given_up();
-    queue_.end_turn(std::move(turn), std::move(result.messages));
+    queue_.end_turn(std::move(turn), std::move(result.messages), std::move(what.checkpoints));
   }
   return std::nullopt;
 }

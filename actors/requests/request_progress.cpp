@@ -36,6 +36,8 @@ request_progress decode_progress(bytes_view raw) {
 
 } // namespace
 
+bool is_progress(const bot_outside_call& call) { return call.name.starts_with(progress_prefix); }
+
 std::optional<request_progress> find_progress(const std::vector<bot_outside_call>& outside,
                                               std::string_view request_name) {
   const auto found = std::ranges::find(outside, progress_name(request_name), &bot_outside_call::name);
@@ -52,7 +54,7 @@ void record_progress(std::vector<bot_outside_call>& outside, std::string_view re
 
 void reopen_safe_requests(std::vector<bot_outside_call>& outside) {
   for (auto& each : outside) {
-    if (!each.name.starts_with(progress_prefix))
+    if (!is_progress(each))
       continue;
     if (auto progress = decode_progress(each.answer); progress.method == "GET" || progress.method == "HEAD") {
       progress.error.clear();

@@ -14,6 +14,7 @@ struct request_progress {
   std::string error{};          ///< why the answer cannot be used; empty: there has been none at `url`
 };
 
+bool is_progress(const bot_outside_call& call);
 std::optional<request_progress> find_progress(const std::vector<bot_outside_call>& outside,
                                               std::string_view request_name);
 /// Replaces what is recorded for this request; without `progress`, removes it.

@@ -6,7 +6,7 @@ target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp
-  journal_json.cpp invocation_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
+  journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
 target_include_directories(signet_bot_turn PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_bot_turn PUBLIC signet_bytes
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
@@ -34,7 +34,7 @@ endforeach()
 add_library(Signet::bot_witness ALIAS signet_bot_witness)
 
 # signet_bot_main: makes a file with a SIGNET_BOT a program.
-add_library(signet_bot_main STATIC program/main.cpp program/serve.cpp program/last_words.cpp)
+add_library(signet_bot_main STATIC program/main.cpp program/serve.cpp program/node_sockets.cpp program/last_words.cpp)
 target_link_libraries(signet_bot_main PUBLIC signet_bot_witness Threads::Threads PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::bot_main ALIAS signet_bot_main)
 

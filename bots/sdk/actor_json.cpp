@@ -198,6 +198,8 @@ void write_actor_fields(json& into, const turn_request& request) {
     into["actor"] = request.actor;
   for (const auto& range : request.rows)
     into["ranges"].push_back(range_to_json(range));
+  for (const auto& wanted : request.sent)
+    into["sent"].push_back(http_to_json(wanted));
   if (!request.config.empty())
     into["config"] = request.config;
   if (request.given_up)
@@ -207,6 +209,7 @@ void write_actor_fields(json& into, const turn_request& request) {
 }
 
 void read_actor_fields(json_fields& from, turn_request& request) {
+  each(from.find("sent"), "sent", [&](const json& item) { request.sent.push_back(http_from_json(item)); });
   request.contract = static_cast<std::uint32_t>(from.find_number("contract", 1, UINT32_MAX).value_or(1));
   request.actor = text_or(from, "actor");
   each(from.find("ranges"), "ranges", [&](const json& item) { request.rows.push_back(range_from_json(item)); });

@@ -151,6 +151,7 @@ struct course {
   const turn_request& now;
   std::vector<past_turn> past;
   row_source more_rows;             ///< for `now`; may be empty
+  checkpoint_sink checkpoint;       ///< may be empty
   bool uses_journal = false;        ///< false: the past is kept in the state
   std::optional<state_value> known_state;  ///< as the steps before have left it; a journal does not record that again
   bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before

@@ -122,6 +122,11 @@ std::string context::outside(std::string_view name, const effect_function& call)
     calls.pop_back();
     fail_finally(parts_, name, *excess);
   }
+  const auto& checkpoint = parts_.course.checkpoint;
+  if (parts_.request.checkpoints && !(checkpoint && checkpoint(calls.back()))) {
+    parts_.result.begin = true;
+    throw input_lacking{};
+  }
   return answer;
 }
 

@@ -89,6 +89,15 @@ bool is_rejection(std::string_view error) {
   return std::ranges::count(rejections, error) > 0;
 }
 
+wall_ms with_delay(wall_ms deadline, std::uint64_t delay_ms) {
+  return value(deadline) == 0 || deadline >= no_deadline ? deadline
+                                                         : std::min(wall_ms{value(deadline) + delay_ms}, no_deadline);
+}
+
+wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms) {
+  return value(deadline) <= delay_ms || deadline >= no_deadline ? deadline : wall_ms{value(deadline) - delay_ms};
+}
+
 void waive_deadline(turn_request& request, bool is_retry) {
   auto* mail = std::get_if<actor_mail>(&request.cause);
   if (mail != nullptr && mail->kind == mail_kind::call && mail->deadline <= request.now &&
@@ -148,7 +157,8 @@ journal_step make_step(turn_request request, const turn_result& result) {
   out.rows.erase(std::unique(out.rows.begin(), out.rows.end(), same_key), out.rows.end());
   request.id = 0;
   request.contract = 1;
-  request.begun = request.moved = false;
+  request.begun = request.moved = request.checkpoints = false;
+  request.sent.clear();
   request.config.clear(); // it holds secrets
   request.journal.clear();
   request.outside = result.outside;

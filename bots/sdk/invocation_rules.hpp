@@ -11,6 +11,8 @@ inline constexpr std::string_view late_answer_error =
     "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the "
     "result, then drop this letter";
 
+inline constexpr std::string_view aborted_error = "an operator cancelled this turn while it was failing";
+
 /// The sentences for a wait that a cancellation interrupts, and for a call that is cancelled before it starts.
 inline constexpr std::string_view cancelled_sentence = "The invocation was cancelled.",
                                   cancelled_call_sentence = "The call was cancelled.";
@@ -48,6 +50,9 @@ turn_start judge_start(const turn_cause& cause, const turn_situation& now);
 /// Whether the error of a dead letter is one of these rules, and not of a handler.
 bool is_rejection(std::string_view error);
 
+/// A deadline after the node has moved it, and before. 0 and times in the distant future stay as they are.
+wall_ms with_delay(wall_ms deadline, std::uint64_t delay_ms);
+wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms);
 /// A callee that has begun is not stopped by the deadline. Call it when the request is otherwise complete.
 void waive_deadline(turn_request& request, bool is_retry);
 /// Why this result cannot end a turn with this request; nothing: it can.

@@ -64,6 +64,7 @@ std::optional<recurrence> read_recurrence(json_fields& from) {
 void write_journal_fields(json& into, const turn_request& request) {
   write_flag(into, "begun", request.begun);
   write_flag(into, "moved", request.moved);
+  write_flag(into, "checkpoints", request.checkpoints);
   if (!request.timer_id.empty() && into.contains("timer"))
     into["timer"]["id"] = request.timer_id;
   if (request.journal.empty())
@@ -84,6 +85,7 @@ void write_journal_fields(json& into, const turn_request& request) {
 void read_journal_fields(json_fields& from, turn_request& request) {
   request.begun = from.find_bool("begun").value_or(false);
   request.moved = from.find_bool("moved").value_or(false);
+  request.checkpoints = from.find_bool("checkpoints").value_or(false);
   if (const auto* timer = from.find("timer"))
     if (const auto* id = json_fields{*timer, "timer"}.find_text("id"))
       request.timer_id = *id;

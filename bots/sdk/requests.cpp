@@ -14,7 +14,20 @@ const outside_call* find_recorded(const context::parts& turn, std::string_view n
   return found == turn.result.outside.end() ? nullptr : &*found;
 }
 
-void add_to_fingerprint(context::parts& turn, const http_request& request) {
+/// Otherwise the handler would continue with values that the service has never seen.
+void check_against_sent(context::parts& turn, std::string_view name, const http_request& request) {
+  const auto sent = std::ranges::find(turn.request.sent, name, &http_wanted::name);
+  if (sent == turn.request.sent.end() || (sent->request.method == request.method && sent->request.url == request.url &&
+                                          sent->request.body == request.body))
+    return;
+  turn.final_error = "in the request \"" + sent->name +
+                     "\": the request differs from the one that was sent under this name; take times and random values "
+                     "from the context or from an effect";
+  throw input_lacking{};
+}
+
+void note_request(context::parts& turn, std::string_view name, const http_request& request) {
+  check_against_sent(turn, name, request);
   turn.requests_asked.append(request.method).append(1, '\0').append(request.url).append(1, '\0').append(request.body);
 }
 
@@ -32,7 +45,7 @@ void note_requests(context::parts& turn, std::string_view function, const named_
     throw error{"more than " + std::to_string(turn_waits_max) + " requests in " + std::string{function}};
   for (const auto& [name, request] : requests) {
     turn.note_outside_call(name);
-    add_to_fingerprint(turn, request);
+    note_request(turn, name, request);
   }
 }
 
@@ -57,7 +70,7 @@ http_response context::http(std::string_view name, const http_request& request) 
   parts_.need_actors();
   parts_.need_writable("run an effect, a request or a query");
   parts_.need_no_running_effect();
-  add_to_fingerprint(parts_, request);
+  note_request(parts_, name, request);
   if (parts_.lacks_input() || !parts_.course.is_now() || find_recorded(parts_, name) != nullptr)
     return read_http_answer(outside(name, {}));
   auto wanted = wanted_of(parts_, name, request);

@@ -1,5 +1,5 @@
 #pragma once
-// Runs a turn whose handler gets rows while it runs.
+// Runs a turn whose handler gets rows and records results while it runs.
 
 #include "signet/bot.hpp"
 
@@ -8,8 +8,11 @@ namespace signet::bots {
 /// Adds the range that begins at `from` to the rows of the current request. False: the turn has to ask with its result.
 using row_source = std::function<bool(const rows_wanted&)>;
 
-/// `more_rows` may be empty.
+/// Returns when the result is durable. False: the turn has to ask with its result.
+using checkpoint_sink = std::function<bool(const outside_call&)>;
+
+/// `more_rows` and `checkpoint` may be empty.
 turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside,
-                     const row_source& more_rows);
+                     const row_source& more_rows, const checkpoint_sink& checkpoint = {});
 
 } // namespace signet::bots

@@ -250,13 +250,14 @@ turn_result run_turn(const program& of, const turn_request& request, const outsi
 }
 
 turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside,
-                     const row_source& more_rows) {
+                     const row_source& more_rows, const checkpoint_sink& checkpoint) {
   const auto kind_name = request.actor.substr(0, request.actor.find('/'));
   const auto kind = of.inside().kinds.find(kind_name);
   if (!request.actor.empty() && kind == of.inside().kinds.end())
     return failure(request, "this version of the bot has no actor_kind(\"" + kind_name + "\")", request.outside);
   course course{request};
   course.more_rows = more_rows;
+  course.checkpoint = checkpoint;
   context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course,
                        outside};
   if (!request.query.empty())

@@ -208,6 +208,14 @@ void node::advance(std::uint64_t by_ms) {
   settle();
 }
 
+/// The crash happens before the newest result is durable.
+static std::vector<bots::outside_call> results_after_crash(const bots::turn_request& request, const bots::turn_result& result) {
+  auto out = result.outside;
+  if (out.size() > request.outside.size())
+    out.pop_back();
+  return out;
+}
+
 void node::crash() {
   std::vector<conversation*> due;
   for (const auto& [when, where] : agenda_)
@@ -219,7 +227,8 @@ void node::crash() {
     if (!has_handler(plan))
       continue;
     auto request = request_for(*where, cause, plan);
-    call(*where, cause, plan, request, false);
+    const auto result = call(*where, cause, plan, request, false);
+    where->outside = results_after_crash(request, result);
   }
 }
 
@@ -247,14 +256,22 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.now = wall_ms{now_ms_};
   out.seed = draw_id<digest>().raw;
   out.state = where.state;
-  out.outside = cause.letter != 0 && where.attempts == 0 ? bot.parts_of_letters.at(cause.letter).outside : where.outside;
-  std::erase_if(out.outside, [](const auto& made) { return made.name.starts_with(bots::query_url); });  // each attempt asks again
+  const auto* letter = cause.letter != 0 ? &bot.parts_of_letters.at(cause.letter) : nullptr;
+  out.outside = letter != nullptr && where.attempts == 0 && !where.begun ? letter->outside : where.outside;
+  const auto& inputs = where.inputs || letter == nullptr ? where.inputs : letter->inputs;
+  if (inputs) {
+    out.now = inputs->now;
+    out.seed = inputs->seed;
+  }
+  std::erase_if(out.outside, [&](const auto& made) {  // each attempt asks again, unless the turn has acted on the answer
+    return made.name.starts_with(bots::query_url) && !(inputs && std::ranges::count(inputs->answers, made) > 0);
+  });
   out.cause = cause.what;
   out.contract = bots::contract_of_journals;
   out.actor = where.actor;
   out.config = bot.config;
   out.config.emplace(bots::files_setting, attachments.directory());
-  out.begun = plan.begun;
+  out.begun = where.begun.has_value();
   out.moved = plan.release.moved;
   if (plan.start.what == bots::turn_start::kind::resumes)
     out.journal = *plan.resumed->steps;
@@ -276,18 +293,27 @@ void node::run(conversation& where) {
   // One failure for each cause at most, and never the last attempt: dead letters are the test's business.
   const bool may_fail = where.attempts == 0 && plan.release.program->manifest().attempts_max > 1;
   auto request = request_for(where, cause, plan);
+  if (where.is_aborted) {
+    bots::turn_result aborted;
+    aborted.error = bots::aborted_error;
+    aborted.outside = request.outside;
+    set_aside(bot, where, cause, plan, request, std::move(aborted));
+    return list(where);
+  }
   auto result = call(where, cause, plan, request, may_fail);
 
   enum : std::uint32_t { all_is_well, node_dies, two_nodes, endings };
   const auto ending = fate_.choose(endings, 15);
   if (ending == node_dies) {
     fate_.tell("the node crashes after " + name_of(request) + " has run, before it is committed");
+    where.outside = results_after_crash(request, result);
     return list(where);  // the cause still waits
   }
   if (ending == two_nodes) {
     fate_.tell(name_of(request) + " also runs on a deposed leader");
     auto late = request;
-    late.seed = draw_id<digest>().raw;
+    late.seed = where.inputs ? request.seed : draw_id<digest>().raw;
+    late.outside = results_after_crash(request, result);
     call(where, cause, plan, late, false);
   }
   commit(bot, where, cause, plan, std::move(request), std::move(result));
@@ -309,7 +335,10 @@ void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, c
     if (where.stopped_by == cause.letter)
       where.stopped_by = 0;
   }
-  const auto sent = take_effect(bot, where, cause, result, has_caller_moved_on(cause, plan));
+  auto delayed = result;
+  for (auto& mail : delayed.mail)
+    mail.deadline = bots::with_delay(mail.deadline, now_ms_ - value(request.now));
+  const auto sent = take_effect(bot, where, cause, delayed, has_caller_moved_on(cause, plan));
   for (const auto which : result.seals)
     wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
   const auto step_count = std::exchange(request.journal, {}).size();
@@ -363,6 +392,8 @@ void node::end_cause(conversation& where, const waiting& cause) {
   where.outside.clear();
   where.failed.reset();
   where.begun.reset();
+  where.inputs.reset();
+  where.is_aborted = false;
   const auto is_it = [&](const waiting& each) { return each.order == cause.order; };
   for (auto* queue : {&where.messages, &where.delayed_tells, &where.presence, &where.seals, &where.letters, &where.answers})
     std::erase_if(*queue, is_it);
@@ -400,8 +431,11 @@ void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause
   last.given_up = result.error;
   last.outside = result.outside;
   last.begun = true;
+  auto pause = manifest.pause_on_dead_letter && !where.is_aborted;
+  const auto inputs = where.inputs;
   const auto number = add_letter(bot, where, cause, plan, std::move(result), request.attempt);
-  auto pause = manifest.pause_on_dead_letter;
+  if (inputs)
+    bot.parts_of_letters.at(number).inputs = inputs;
   if (manifest.last_word)
     if (const auto word = call(where, cause, plan, last, false); !word.error && !judge(bot, word)) {
       take_effect(bot, where, cause, word, has_caller_moved_on(cause, plan));

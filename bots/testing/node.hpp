@@ -47,6 +47,7 @@ struct invocation {
   shared_steps steps{};  ///< null: it has none, or they were erased. Turns that counted share them, so steps are only added
   std::uint64_t first_number = 0, last_number = 0;  ///< of the turns that began it and its current wait
   std::size_t size_bytes = 0;
+  std::uint64_t delay_ms = 0;  ///< is added to the deadlines of its current wait
   permalink about{};
   std::optional<waiting> origin{};  ///< the tell or call that has begun it
   bool has_journal = false, pinned = false, retried = false, was_cancelled = false;
@@ -56,18 +57,25 @@ bool is_cancellation(const waiting& cause);
 /// Whether the cause is a cancellation that applies to this invocation.
 bool cancels(const waiting& cause, const invocation& suspended);
 
+/// What a turn was given when it acted outside. Every later attempt gets the same.
+struct fixed_inputs {
+  wall_ms now{};
+  std::array<std::uint8_t, 32> seed{};
+  std::vector<bots::outside_call> answers;
+};
+
 /// What a dead letter keeps for its retry.
 struct letter_parts {
   permalink user;
   waiting cause;
   std::vector<bots::outside_call> outside;
   invocation stopped;
+  std::optional<fixed_inputs> inputs{};
 };
 
 struct turn_plan {
   bots::turn_start start;
   pin release;
-  bool begun = false;
   std::optional<invocation> resumed{};
 };
 
@@ -87,7 +95,8 @@ struct conversation {
   std::optional<waiting> failed;             ///< to be tried again
   std::uint32_t attempts = 0;                ///< of it
   std::uint32_t excused = 0;                 ///< of these: outages
-  bool in_outage = false;
+  bool in_outage = false, is_aborted = false;
+  std::optional<fixed_inputs> inputs;
   std::vector<bots::outside_call> outside;   ///< made in them
   std::uint64_t stopped_by = 0;              ///< letter; 0: it runs
   std::optional<std::pair<std::uint64_t, std::uint64_t>> listed;  ///< in the agenda, as time and order

@@ -87,12 +87,17 @@ bots::turn_result node::call(conversation& where, const waiting& cause, const tu
     if (!request.begun && (result.begin || std::ranges::any_of(requests_of(result), is_external))) {
       request.begun = true;
       where.begun = {cause, plan.release};
+      where.inputs = {request.now, request.seed, result.outside};
     }
+    request.sent = requests_of(result);
+    if (std::erase_if(request.sent, std::not_fn(is_external)) > 0 && !request.given_up)
+      request.begun = false; // the answer becomes a fixed input if the turn acts on it
     if (result.http && !result.error)
       fetch(*find_bot(where.bot), result, may_fail);
     request.outside = result.outside;
   } while (!result.error && (result.read || result.http || result.begin));
   request.outside = outside_before;
+  request.sent.clear();
   return result;
 }
 

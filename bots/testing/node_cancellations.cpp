@@ -50,12 +50,18 @@ void node::remove_cancelled_mail(bot_at_work& bot, conversation& where, const wa
 }
 
 void node::cancel(conversation& where) {
-  if (!where.suspended || where.suspended->steps == nullptr)
+  const bool is_suspended = where.suspended && where.suspended->steps != nullptr;
+  const bool is_pending = is_suspended && std::ranges::any_of(where.answers, [&](const waiting& each) {
+                            return cancels(each, *where.suspended) && is_of_operator(*cancellation_in(each));
+                          });
+  if (where.failed && (!is_suspended || is_pending)) {
+    where.is_aborted = true;
+    where.failed->at_ms = now_ms_;
+    return list(where);
+  }
+  if (!is_suspended)
     throw failure{name_of(where.user) + " has no suspended invocation to cancel"};
-  const auto is_pending = [&](const waiting& each) {
-    return cancels(each, *where.suspended) && is_of_operator(*cancellation_in(each));
-  };
-  if (std::ranges::any_of(where.answers, is_pending))
+  if (is_pending)
     return;
   auto mail = bots::cancellation();
   mail.call = where.suspended->first_number;

@@ -47,8 +47,7 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
   if (out.start.what != start::resumes && out.start.what != start::is_rejected)
     out.resumed.reset();
   const auto is_elsewhere = [&](const invocation& of) { return of.release.moved || of.release.program != bot.program; };
-  out.begun = where.begun || (retried == nullptr && out.resumed && out.resumed->pinned);
-  if (out.begun)
+  if (where.begun || (retried == nullptr && out.resumed && out.resumed->pinned))
     out.release = where.begun ? where.begun->second : out.resumed->release;
   else if (retried != nullptr)
     out.release.moved = is_elsewhere(*retried) || (out.resumed && is_elsewhere(*out.resumed));
@@ -84,15 +83,18 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
     next.about = came->about;
   next.steps->push_back(std::move(step));
   next.release = {plan.release.program};
-  if (!result.journal->continues)
+  if (!result.journal->continues) {
     next.last_number = request.number;
-  next.pinned = next.pinned || wait.blocks || request.begun;
+    next.delay_ms = now_ms_ - value(request.now);
+  }
+  const auto due = bots::with_delay(wait.deadline, next.delay_ms);
+  next.pinned = next.pinned || wait.blocks || where.begun;
   next.retried = next.retried || cause.letter != 0;
   where.suspended = std::move(next);
   end_wait(where);
   if (value(wait.deadline) != 0) {
     const bots::timer_fired timer{std::string{bots::call_timer}, wait.deadline, to_bytes(as_bytes(wait.callees))};
-    (wait.blocks ? where.deadline : where.question_deadline) = {value(wait.deadline), ++last_order_, timer, 0, 0, true};
+    (wait.blocks ? where.deadline : where.question_deadline) = {value(due), ++last_order_, timer, 0, 0, true};
   }
   return std::nullopt;
 }

@@ -70,6 +70,8 @@ void node::drop(bot_at_work& at, std::uint64_t letter) {
   if ((where.failed && where.failed->letter == letter) || (where.begun && where.begun->first.letter == letter)) {
     where.failed.reset();
     where.begun.reset();
+    where.inputs.reset();
+    where.is_aborted = false;
     where.attempts = 0;
     where.outside.clear();
   }

@@ -107,7 +107,8 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
   turn.marks = {read.up_to(journal_change::ends, in.getJournal()), in.getResumes(), in.getBegun(), in.getMoved()};
   if (turn.what == bot_turn::outcome::failed)
     return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins &&
-           turn.mail.empty() && turn.rows.empty() && turn.reads.empty();
+           turn.mail.empty() && std::ranges::all_of(turn.rows, is_checkpoint_key, &bot_row_change::key) &&
+           turn.reads.empty();
   if (turn.what == bot_turn::outcome::set_aside)
     return read.good && std::ranges::all_of(turn.rows, is_key_of_node, &bot_row_change::key) &&
            turn.marks.journal == journal_change::unchanged;

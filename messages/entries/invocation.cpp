@@ -24,6 +24,12 @@ bool is_journal_step(std::string_view key, std::uint64_t id) {
   return key.starts_with(prefix) && key.size() > prefix.size() + step_digits && key[prefix.size() + step_digits] == 'm';
 }
 
+std::string checkpoint_prefix(std::uint64_t id) { return journal_prefix(id).replace(0, 2, "!e"); }
+
+bool is_checkpoint_key(std::string_view key) { return key.starts_with("!e") && is_key_of_node(key); }
+
+std::string abort_key(std::uint64_t turn) { return "!a" + std::to_string(turn); }
+
 std::string timer_origin_key(std::string_view name, wall_ms due) {
   if (is_timer_of_node(name) && name.starts_with(delayed_tell_timer))
     return std::string{delayed_tell_rows}.append(name.substr(delayed_tell_timer.size()));

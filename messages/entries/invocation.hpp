@@ -13,7 +13,7 @@ namespace signet {
 
 enum class journal_change : std::uint8_t {
   unchanged,
-  begins,   ///< a "failed" turn that is no attempt: it records that the handler is about to act outside of Signet
+  begins,   ///< a "failed" turn that is no attempt: it pins the turn, and from level 4 on its rows are a checkpoint
   suspends, ///< the handler waits, and the rows of the turn hold one more step
   ends,
 };
@@ -52,6 +52,11 @@ inline bool is_key_of_node(std::string_view key) { return key.find('/') == std::
 std::string journal_prefix(std::uint64_t id);
 /// Whether the row holds a step of that journal, and not its origin or a row that a step has read.
 bool is_journal_step(std::string_view key, std::uint64_t id);
+/// Every checkpoint row of the invocation `id` begins so.
+std::string checkpoint_prefix(std::uint64_t id);
+bool is_checkpoint_key(std::string_view key);
+/// The row that apply writes when an operator cancels this failing turn. It is deleted when the turn ends.
+std::string abort_key(std::uint64_t turn);
 /// The row that tells which turn has set this timer.
 std::string timer_origin_key(std::string_view name, wall_ms due);
 /// Every origin row of a delayed tell begins with this, followed by the rest of its timer's name.

@@ -264,6 +264,7 @@ struct BotOrdered {
     move @12 :UInt64;         # From level 3 on. Pinned invocations continue on this release: those of the user, or all.
     remove @13 :Void;         # From level 3 on. Deletes a part of the bot's data; repeated until its releases are gone.
     cancel @14 :Void;         # From level 3 on. Cancels the invocation that is suspended in the user's conversation.
+                              # From level 4 on, a `step` other than 0 names a failing turn, which is given up instead.
   }
   user @6 :Identity.Permalink;  # pause, resume; empty: the whole bot.
   step @8 :UInt64;              # release: as in BotDeployed. move: only from this release; 0: from any.

@@ -1,5 +1,6 @@
 #include "storage/inspection/describe.hpp"
 
+#include "storage/views/checkpoint_rows.hpp"
 #include "messages/envelope/identity.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/seals/stored_tree.hpp"
@@ -125,7 +126,10 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
     out["rows"] = rows;
   if (!turn.seals.empty())
     out["seals"] = turn.seals;
-  out["outside_calls"] = turn.outside.size();
+  auto outside_calls = turn.outside.size();
+  for (const auto& row : turn.rows)
+    outside_calls += decode_checkpoint(row).value_or(checkpoint_row{}).results.size();
+  out["outside_calls"] = outside_calls;
   if (options.with_content && !turn.error.empty())
     out["error"] = turn.error;
   if (options.with_content && turn.state)

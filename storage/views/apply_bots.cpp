@@ -96,6 +96,10 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
   if (at.level < level_of_journals &&
       std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
     return;
+  if (at.level < level_of_checkpoints && std::ranges::any_of(what.turns, [](const bot_turn& turn) {
+        return turn.what == bot_turn::outcome::failed && !turn.rows.empty();
+      }))
+    return;
   std::optional<stored_batch> batch;
   if (!what.batch.empty()) {
     auto opened = open_batch(at, what.batch);

@@ -88,6 +88,8 @@ bool waits(const read_txn& txn, const permalink& bot, const standing& now, const
 }
 
 bool has_begun(const read_txn& txn, const permalink& bot, const bot_turn& turn) {
+  if (!turn.rows.empty())  // a turn has many checkpoints, and each has its own keys
+    return get<table::actor_rows>(txn, {bot, turn.user, turn.rows.front().key}).has_value();
   return get<table::begun_turns>(txn, {bot, turn.user}).value_or(begun_row{}).turn == turn.number;
 }
 
@@ -336,6 +338,7 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
   if (find_level(txn) >= level_of_journals)
     cancel_seals(txn, bot, user);
   if (const auto stood = get<table::conversations>(txn, {bot, user})) {
+    erase_rows_of_turn(txn, bot, user, stood->turn + 1);
     conversation_row bare;
     bare.turn = stood->turn;
     bare.handled = stood->handled;
@@ -441,8 +444,10 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       row.failures += turn.is_begin_record() ? 0 : 1;
       move_on(conversation, turn);
       put<table::conversations>(txn, who, conversation);
-      if (has_journals)
+      if (has_journals) {
+        write_actor_parts(txn, index, bot, turn, item);
         write_invocation(txn, bot, turn, 0);
+      }
       continue;
     }
     // The cause is dealt with, one way or the other.
@@ -638,6 +643,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
         if (conversation->cause.letter == order.number) {  // it was being tried again
           if (get<table::begun_turns>(txn, whose))
             erase<table::begun_turns>(txn, whose);
+          erase_rows_of_turn(txn, order.bot, letter->user, conversation->turn + 1);
           conversation->attempts = 0;
           conversation->cause = {};
           conversation->outside.clear();
@@ -661,7 +667,10 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
     }
     case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
     case todo::move: return move_invocations(txn, order);
-    case todo::cancel: return request_cancellation(txn, order.bot, order.user);
+    case todo::cancel:
+      if (order.step != 0 && find_level(txn) >= level_of_checkpoints)
+        return request_abort(txn, order.bot, order.user, order.step);
+      return request_cancellation(txn, order.bot, order.user);
     case todo::remove:
       remove_bot(txn, order.bot, *bot);
       charter.resting_letters = charter.letters_dropped = 0;

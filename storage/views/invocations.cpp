@@ -33,10 +33,19 @@ invocation_row suspend(invocation_row row, const bot_turn& turn) {
   return row;
 }
 
-void erase_journal(write_txn& txn, const invocation_key& key, const invocation_row& row) {
-  const auto prefix = encode_key(actor_row_key{key.bot, key.user, journal_prefix(row.id)});
-  while (const auto last = row.steps > 0 ? txn.last_with_prefix(table::actor_rows::ref, prefix) : std::nullopt)
+void erase_rows_under(write_txn& txn, const actor_row_key& first) {
+  const auto prefix = encode_key(first);
+  while (const auto last = txn.last_with_prefix(table::actor_rows::ref, prefix))
     erase_actor_row(txn, decode_key<table::actor_rows>(*last));
+}
+
+void erase_journal(write_txn& txn, const invocation_key& key, const invocation_row& row) {
+  if (row.steps > 0)
+    erase_rows_under(txn, {key.bot, key.user, journal_prefix(row.id)});
+}
+
+void erase_checkpoints(write_txn& txn, const invocation_key& key, std::uint64_t owner) {
+  erase_rows_under(txn, {key.bot, key.user, checkpoint_prefix(owner)});
 }
 
 template <class Table>
@@ -82,6 +91,24 @@ std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, con
   return letter == 0 ? std::nullopt : get<table::invocations>(txn, {bot, user, letter});
 }
 
+std::uint64_t checkpoint_owner(const open_work& work, std::uint64_t number,
+                               const std::optional<invocation_row>& retried) {
+  return retried ? retried->id : work.suspended && work.suspended->calls ? work.suspended->id : number;
+}
+
+void erase_rows_of_turn(write_txn& txn, const permalink& bot, const permalink& user, std::uint64_t number) {
+  erase_checkpoints(txn, {bot, user}, number);
+  erase_rows_under(txn, {bot, user, abort_key(number)});
+}
+
+ec request_abort(write_txn& txn, const permalink& bot, const permalink& user, std::uint64_t number) {
+  const auto conversation = read_conversation(txn, bot, user);
+  if (conversation.attempts == 0 || conversation.turn + 1 != number)
+    return ec::not_found;
+  put<table::actor_rows>(txn, {bot, user, abort_key(number)}, {{}, {}, {false, bytes(1)}});
+  return ec::ok;
+}
+
 invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::optional<invocation_row>& retried) {
   if (turn.what == bot_turn::outcome::failed) {
     if (turn.marks.begun && !work.begun)
@@ -123,6 +150,14 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
   auto kept = follow_turn(after, turn, retried);
   write_change<table::begun_turns>(txn, {bot, turn.user}, before.begun, after.begun);
   write_change<table::invocations>(txn, {bot, turn.user}, before.suspended, after.suspended);
+  if (turn.what != bot_turn::outcome::failed) {
+    const bool may_have_checkpoints =
+        before.begun || retried || std::ranges::any_of(turn.rows, is_checkpoint_key, &bot_row_change::key);
+    if (const auto owner = checkpoint_owner(before, turn.number, retried); may_have_checkpoints && owner != kept.id)
+      erase_checkpoints(txn, {bot, turn.user}, owner);
+    if (turn.attempt > 1)
+      erase_rows_under(txn, {bot, turn.user, abort_key(turn.number)});
+  }
   if (turn.what == bot_turn::outcome::set_aside) {
     kept.steps = SIGNET_BUG("LETTER_FORGETS") ? 0 : kept.steps;
     put<table::invocations>(txn, {bot, turn.user, letter}, kept);
@@ -140,6 +175,7 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
 void erase_invocation(write_txn& txn, const invocation_key& key) {
   if (const auto row = get<table::invocations>(txn, key)) {
     erase_journal(txn, key, *row);
+    erase_checkpoints(txn, key, row->id);
     erase<table::invocations>(txn, key);
   }
 }
@@ -153,8 +189,11 @@ void erase_invocations_of(write_txn& txn, const permalink& bot, const permalink&
 
 void erase_journals_set_aside_by(write_txn& txn, const permalink& bot, const permalink& user, log_index index) {
   for (const auto& [key, row] : rows_of<table::invocations>(txn, bot, user))
-    if (key.letter != 0 && find_dead_letter(txn, bot, key.letter).value_or(dead_letter_row{}).index == index)
+    if (key.letter != 0 && find_dead_letter(txn, bot, key.letter).value_or(dead_letter_row{}).index == index) {
       erase_journal(txn, key, row);
+      if (row.steps > 0) // a letter without a journal can still be retried, and must not repeat its effects
+        erase_checkpoints(txn, key, row.id);
+    }
 }
 
 void pin_waiting_calls(write_txn& txn) {

@@ -20,6 +20,14 @@ open_work read_open_work(const read_txn& txn, const permalink& bot, const permal
 std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot,
                                                         const permalink& user, std::uint64_t letter);
 
+/// The invocation to which the checkpoints of turn `number` belong. A dead letter keeps this id for its retries.
+std::uint64_t checkpoint_owner(const open_work& work, std::uint64_t number,
+                               const std::optional<invocation_row>& retried);
+/// For a turn that will never end, because its dead letter was dropped or its user was erased.
+void erase_rows_of_turn(write_txn& txn, const permalink& bot, const permalink& user, std::uint64_t number);
+/// Tells the runner to give up a failing turn. ok; not_found: that turn is not failing.
+ec request_abort(write_txn& txn, const permalink& bot, const permalink& user, std::uint64_t number);
+
 /// Also true of a call that would deadlock, which is in the log as a refusal that keeps its deadline.
 bool makes_call(const bot_turn& turn);
 /// The effect of a turn on the unfinished work, for apply and for the runner, which is ahead of it. `retried`: of the

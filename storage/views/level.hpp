@@ -16,11 +16,12 @@
 //                                          beginning that moves;
 //                                          mail, rows and last words in turns; settings of bots; reader records; equal
 //                                          devices; files; objects
-//   3       the release after c218285      deletion reaches copies and quotas; restored erasures; lost files; a pruned
+//   3       e7dc4c7                        deletion reaches copies and quotas; restored erasures; lost files; a pruned
 //                                          number is no proof of a duplicate;
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
 //                                          writable after erasure; account snapshots; an index of records by person;
 //                                          files in a bucket
+//   4       the release after e7dc4c7      checkpoints of turns; cancellation of a failing turn
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.
@@ -32,6 +33,7 @@ namespace signet::storage {
 
 /// The level from which apply follows the rules that the table above lists for level 3.
 inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3, level_of_mentions = 3;
+inline constexpr std::uint32_t level_of_checkpoints = 4;
 
 /// Of the applied state.
 std::uint32_t find_level(const read_txn& txn);

@@ -75,8 +75,39 @@ void executors::execute(const host_ptr& where, const bots::turn_request& request
       world_.say(node_name(where->node) + " runs turn " + std::to_string(request.number) + " of " +
                  (request.actor.empty() ? request.user.hex().substr(0, 8) : request.actor) + " for " +
                  node_name(node_) + (ended.result.error ? ": " + *ended.result.error : ""));
+    if (ended.result.begin && ended.result.outside.size() > request.outside.size() && how_.percent(75))
+      return ask_for_checkpoint(where, request, ended);
     if (!is_frame_lost(*where))
       to_runner(*where, [=, this, actor = request.user] { receive_result(*where, actor, ended); });
+  });
+}
+
+/// A handler cannot block in virtual time. It ends after each effect, and the host runs it again under the same id,
+/// which the runner cannot tell from a handler that has waited.
+void executors::ask_for_checkpoint(const host_ptr& where, bots::turn_request request,
+                                   const bot_turn_ended& if_declined) {
+  request.outside = if_declined.result.outside;
+  const bot_checkpoint_asked asked{where->id, request.id, {request.outside.back()}};
+  where->turns.insert(asked.id);
+  where->at_checkpoint.try_emplace(asked.id, std::move(request), if_declined);
+  to_runner(*where, [=, this] { tell_(asked); });
+}
+
+void executors::answer_checkpoint(const answer_bot_checkpoint& order) {
+  const auto found = hosts_.find(order.host);
+  if (found == hosts_.end())
+    return;
+  to_host(found->second, [=, this, where = found->second] {
+    const auto waiting = where->at_checkpoint.extract(order.id);
+    if (!waiting)
+      throw finding("a runner answers a checkpoint twice");
+    const auto& request = waiting.mapped().first;
+    if (order.is_durable)
+      return execute(where, request, !world_.quiet() && request.attempt == 1 && !request.given_up && how_.percent(2));
+    where->turns.erase(order.id);
+    to_runner(*where, [=, this, actor = request.user, ended = waiting.mapped().second] {
+      receive_result(*where, actor, ended);
+    });
   });
 }
 

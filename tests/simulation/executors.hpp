@@ -22,6 +22,7 @@ public:
   bool stop(std::uint64_t id);
   void run(const run_bot_turn& order, bots::turn_request request);
   void check(const check_bot_host& order);
+  void answer_checkpoint(const answer_bot_checkpoint& order);
   /// Failure detection, which now and then is wrong or drains a node. Call it regularly.
   void watch_nodes();
 
@@ -33,6 +34,7 @@ private:
     program runs;
     bool is_alive = true;
     std::set<std::uint64_t> turns{};
+    std::map<std::uint64_t, std::pair<bots::turn_request, bot_turn_ended>> at_checkpoint{};
   };
   using host_ptr = std::shared_ptr<host>;
   /// One direction between the runner and another node.
@@ -47,6 +49,7 @@ private:
   };
 
   void execute(const host_ptr& where, const bots::turn_request& request, bool dies);
+  void ask_for_checkpoint(const host_ptr& where, bots::turn_request request, const bot_turn_ended& if_declined);
   void receive_result(const host& from, const permalink& actor, bot_turn_ended result);
   void lose_hosts(std::size_t node, bool is_silent);
 

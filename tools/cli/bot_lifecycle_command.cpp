@@ -31,7 +31,8 @@ int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) 
   if (!who)
     return report(who.error(), common);
   return of_bots::control(flags.bot, common, admin::bots::cancel, {.user = who->hex()},
-                          "cancellation requested; the handler may catch it and compensate\n"
+                          "cancellation requested; a suspended handler may catch it and compensate\n"
+                          "  A failing turn becomes a dead letter. If it follows a wait, repeat the command for that.\n"
                           "  If the bot or the actor is paused, the handler sees it after a resume.");
 }
 
@@ -129,7 +130,7 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   add_home(*move, call);
 
   auto* cancel = of_bots::add_subcommand(
-      bot, flags->bot, call, "cancel", "Cancel the suspended invocation of an actor or a conversation",
+      bot, flags->bot, call, "cancel", "Cancel the suspended or failing invocation of an actor or a conversation",
       "signet bot cancel shop --actor order/17", [=, &call] { return cancel_invocation(*flags, call.flags); });
   cancel->add_option("NAME", flags->bot.bot, "Name of the bot")->required();
   cancel->add_option("--actor", flags->actor, "Cancel the invocation of this actor")

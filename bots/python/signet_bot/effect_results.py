@@ -14,17 +14,21 @@ PREFIX = b"\xffsignet:"
 JSON_PREFIX, BYTES_PREFIX = PREFIX + b"json:", PREFIX + b"bytes:"
 
 
-def encode_result(name: str, result: Any, earlier: list[Json]) -> Json:
+def encode_result(name: str, result: Any, earlier_bytes: int) -> Json:
     """Raises Error if the result cannot be recorded together with the earlier ones of its turn."""
     try:
         record = {"name": name, **write_bytes(_serialise(result), "answer")}
     except (RecursionError, ValueError):
         raise Error("the result of an effect contains itself, or exceeds the limits of JSON") from None
-    size = sum(len(each["name"].encode()) + len(read_bytes(each, "answer")) for each in (*earlier, record))
+    size = earlier_bytes + recorded_size(record)
     if size > RECORDED_BYTES_MAX:
         excess = f"bytes of outside calls and their answers: {size}, and {RECORDED_BYTES_MAX} are allowed"
         raise Error(f"the result of an effect is too large; {excess}")
     return record
+
+
+def recorded_size(record: Json) -> int:
+    return len(record["name"].encode()) + len(read_bytes(record, "answer"))
 
 
 def decode_result(recorded: bytes) -> Any:

@@ -241,7 +241,7 @@ class Invocation:
             return [] if self.past else split_state(c.request)[1]
         if c._uses_journal:
             return []
-        left_out = ("id", "config", "contract", "begun", "moved")
+        left_out = ("id", "config", "contract", "begun", "moved", "checkpoints", "sent")
         this = {name: value for name, value in c.request.items() if name not in left_out}
         return [
             *self.past,

@@ -5,7 +5,8 @@ import collections
 import hashlib
 from typing import Any, Callable, Iterable, NoReturn
 
-from .effect_results import decode_result, encode_result
+from .checkpoint_socket import checkpoint_socket
+from .effect_results import decode_result, encode_result, recorded_size
 from .errors import CallFailed, Error, Lacking, Refused, place_of_caller
 from .protocol import WAITS_MAX, Json, as_text, read_bytes, write_bytes
 from .tables import encode_key
@@ -15,6 +16,10 @@ Response = collections.namedtuple("Response", "status body headers")
 QUERY_URL = "signet:query/"
 CONTEXT_IN_EFFECT = (
     "an effect cannot use the context except to read inputs, because a replay skips it; return a result instead"
+)
+REQUEST_DIFFERS = (
+    "the request differs from the one that was sent under this name; "
+    "take times and random values from the context or from an effect"
 )
 READ_ONLY = "a query is read-only: it can only read, and reply or refuse once"
 
@@ -33,6 +38,10 @@ def _request(
     }
 
 
+def _compared_parts(request: Json) -> tuple[str, str, bytes]:
+    return request["method"], request["url"], read_bytes(request, "text")
+
+
 def _read_response(raw: bytes) -> Response:
     head, _, body = raw.partition(b"\n\n")
     status, *lines = head.decode("latin-1").split("\n")
@@ -41,7 +50,7 @@ def _read_response(raw: bytes) -> Response:
 
 class Outside(Turn):
     def effect(self, name: str, call: Callable[[str], Any]) -> Any:
-        """Does something outside of Signet once, and records its result for later attempts: a JSON value, None or bytes.
+        """Does something outside of Signet once, and makes its result durable: a JSON value, None or bytes.
 
         A crash right after the call repeats it, so `call` is given an idempotency key: pass it to the service. If `call`
         raises, the turn fails, even if the handler catches the exception. It may read from the context, but not change it.
@@ -54,12 +63,25 @@ class Outside(Turn):
         self._need_recorded_calls()
         if self._has_workflows and not self.request.get("begun"):
             self._ask_node(begin=True)
-        result = self._run_effect(name, call)
+        return self._record(name, self._run_effect(name, call))
+
+    def _record(self, name: str, result: Any) -> Any:
+        """Returns the result as a replay will see it."""
+        if self._recorded_bytes is None:
+            self._recorded_bytes = sum(map(recorded_size, self._outside))
         try:
-            record = encode_result(name, result, self._outside)
+            record = encode_result(name, result, self._recorded_bytes)
         except Error as why:
             self._fail_finally(str(why))
         self._outside.append(record)
+        self._recorded_bytes += recorded_size(record)
+        if self.request.get("checkpoints"):
+            self._lacking = {
+                "begin": True
+            }  # the turn must not continue, even if the handler catches an error from here
+            if not checkpoint_socket.record(self.request["id"], record):
+                raise Lacking()
+            self._lacking = None
         return decode_result(read_bytes(record, "answer"))
 
     def _run_effect(self, name: str, call: Callable[[str], Any]) -> Any:
@@ -140,6 +162,7 @@ class Outside(Turn):
         responses, missing = {}, []
         for index, (name, request) in enumerate(requests):
             self._claim(name)
+            self._check_against_sent(name, request)
             body = {field: request[field] for field in ("text", "base64") if field in request}
             self._requests.append([request["method"], request["url"], body])
             if (raw := self._kept(name)) is None:
@@ -150,6 +173,12 @@ class Outside(Turn):
             return responses, []
         self._need_recorded_calls()
         return responses, [{**each, "key": self._key(each["name"])} for each in missing]
+
+    def _check_against_sent(self, name: str, request: Json) -> None:
+        """Otherwise the handler would continue with values that the service has never seen."""
+        for sent in self.request.get("sent", ()):
+            if sent["name"] == name and _compared_parts(sent) != _compared_parts(request):
+                self._fail_finally(REQUEST_DIFFERS)
 
     def _claim(self, name: str) -> None:
         if "query" in self._now:
@@ -163,7 +192,7 @@ class Outside(Turn):
         self._asked.add(name)
 
     def _kept(self, name: str) -> bytes | None:
-        return next((read_bytes(made, "answer") for made in self._outside if made["name"] == name), None)
+        return read_bytes(self._results[name], "answer") if name in self._results else None
 
     def _key(self, name: str) -> str:
         source = bytes.fromhex(self.bot + self.request["user"]) + self._cause() + name.encode()

@@ -12,6 +12,7 @@ import threading
 import traceback
 from typing import TYPE_CHECKING, BinaryIO, Callable, Iterable
 
+from .checkpoint_socket import checkpoint_socket
 from .row_socket import row_socket
 
 if TYPE_CHECKING:
@@ -68,6 +69,7 @@ def serve(bot: Bot) -> None:
         results.write(b"\n")
     flush_log()
     row_socket.open()
+    checkpoint_socket.open()
     requests = os.fdopen(os.dup(0), "rb")
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
     threading.stack_size(THREAD_STACK_BYTES)

@@ -39,6 +39,8 @@ class Turn:
         self.now_ms: int = request["now_ms"]
         self._random: Any = None
         self._outside: list[Json] = list(request.get("outside", []))
+        self._results = {each["name"]: each for each in self._outside}
+        self._recorded_bytes: int | None = None  # is computed for the first new effect
         self._asked: set[str] = set()
         self._requests: list[Any] = []
         self._is_in_effect = False

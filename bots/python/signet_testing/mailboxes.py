@@ -80,14 +80,19 @@ class Mailboxes:
         return None
 
     def _commit(self, where: Conversation, request: Json, result: Json, is_unwanted: bool) -> None:
+        delay_ms = self.now_ms - request["now_ms"]  # a turn that has acted keeps its time through retries
         where.state = result.get("state", where.state)
         for row in result.get("rows", ()):
             where.rows[row["key"]] = row
             if row["value"] is None or row.get("about") in self._erased:
                 del where.rows[row["key"]]
         for timer in result.get("timers", ()):
+            if "after_ms" in timer and timer["name"] != CALL_TIMER:
+                timer["after_ms"] -= delay_ms
             self._change_timer(where, timer)
         for mail in result.get("mail", ()):
+            if "deadline_ms" in mail:
+                mail["deadline_ms"] += delay_ms
             self._post(where, mail, is_unwanted)
         for number in result.get("seal", ()):  # such a seal names the message, and proves nothing
             link = request["message"]["link"] if number == 0 else id_of(str(next(self._count)))
@@ -114,6 +119,7 @@ class Mailboxes:
     def _block(self, where: Conversation, awaits: str, due_ms: int, callees: list[str]) -> None:
         order = next(self._count)
         timer = {"name": CALL_TIMER, "due_ms": due_ms, "text": awaits, "id": str(order)}
+        due_ms += where.suspended.delay_ms if where.suspended else 0
         where.deadline, where.callees = Task({"timer": timer}, max(due_ms, self.now_ms), order, True), callees
 
     def _end_task(self, where: Conversation, task: Task) -> None:

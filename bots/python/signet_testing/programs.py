@@ -15,6 +15,7 @@ from .records import Conversation, Invocation, Json, id_of
 from .services import Services, fetch_together, record_response
 
 QUERY_URL = "signet:query/"
+CRASH_RATE = 0.1
 
 
 def _run_once(program: signet_bot.Bot, request: Json) -> Json:
@@ -53,25 +54,31 @@ class Programs(Mailboxes):
     def _run(self, where: Conversation, release: Invocation, request: Json) -> Json:
         while True:
             result = _run_once(release.program, request)
-            request["outside"] = result.get("outside", [])
+            request.pop("sent", None)
+            recorded, request["outside"] = request["outside"], result.get("outside", [])
             asked = result.get("http", [])
             asked = [asked] if isinstance(asked, dict) else asked
             is_own = bool(asked) and asked[0]["url"].startswith("signet:")
             failure = None
             if where.attempts and not request["begun"] and (result.get("begin") or asked and not is_own):
                 request["begun"], where.attempts.pin = True, Invocation(release.program, release.moved)
+                where.attempts.fixed_inputs = {name: request[name] for name in ("now_ms", "seed", "outside")}
             elif read := result.get("read"):
                 request["ranges"].append(where.read(read))
             elif is_own:
+                request["begun"] = False  # the answer becomes a fixed input if the turn acts on it
                 failure = self._answer_itself(where, asked[0], request["outside"])
             elif asked:
                 if self._seed:
                     self._draw.shuffle(asked)
                 failure = fetch_together(self.services, asked, result.get("http_first", False), request["outside"])
-            else:
+                request["sent"] = asked
+            elif not result.get("begin"):
                 return result
             if failure:
                 return {"error": failure.pop("error"), "rule": {**result["rule"], **failure}}
+            if self._seed and request["outside"] != recorded and self._draw.random() < CRASH_RATE:
+                request["outside"] = recorded  # the node crashes before the newest result is durable
 
     def _answer_itself(self, where: Conversation, asked: Json, outside: list[Json]) -> Json | None:
         kind, _, name = asked["url"].partition("/")

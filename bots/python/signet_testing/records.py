@@ -70,6 +70,7 @@ class Invocation:
     started_by: Task | None = None
     retried: bool = False
     was_cancelled: bool = False
+    delay_ms: int = 0  # is added to the deadlines of the current wait
 
 
 @dataclasses.dataclass(eq=False)
@@ -79,6 +80,7 @@ class Letter:
     task: Task
     stopped: Invocation
     outside: list[Json] = dataclasses.field(default_factory=list)
+    fixed_inputs: Json = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass
@@ -88,10 +90,12 @@ class Attempts:
     task: Task
     since_ms: int
     outside: list[Json]
+    fixed_inputs: Json  # the time, seed and answers to queries with which the turn has acted
     count: int = 0
     faults: int = 0
     next_ms: int = 0
     is_outage: bool = False
+    is_aborted: bool = False
     pin: Invocation | None = None
 
 

@@ -9,12 +9,13 @@ import json
 import signet_bot
 
 from .limits import KIB, find_excess, row_size
-from .programs import QUERY_URL, Programs
+from .programs import CRASH_RATE, QUERY_URL, Programs
 from .records import DISCARDS_LATE_ANSWER, JOURNAL_DELETED, LATE_ANSWER, MAIL_ERASED, NEVER, NO_CALLER
 from .records import Attempts, Conversation, Invocation, Json, Letter, Task
 
 TURNS_AT_ONCE_MAX = 100_000
 JOURNAL_BYTES_MAX = 2048 * KIB
+ABORTED = {"error": "an operator cancelled this turn while it was failing", "rule": {"attempts": 1}}
 
 
 def _record_step(request: Json, update: Json) -> Json:
@@ -23,7 +24,7 @@ def _record_step(request: Json, update: Json) -> Json:
         **{
             name: value
             for name, value in request.items()
-            if name not in ("contract", "config", "journal", "begun", "moved")
+            if name not in ("contract", "config", "journal", "begun", "moved", "checkpoints")
         },
         "state": request["state"] if keeps_state else None,
         "ranges": [{**each, "rows": []} for each in request["ranges"]],
@@ -95,16 +96,23 @@ class Turns(Programs):
 
     def _attempt(self, where: Conversation, task: Task, resumed: Invocation | None) -> None:
         letter = task.letter
-        attempts = where.attempts = where.attempts or Attempts(task, self.now_ms, letter.outside if letter else [])
+        attempts = where.attempts = where.attempts or Attempts(
+            task, self.now_ms, letter.outside if letter else [], letter.fixed_inputs if letter else {}
+        )
         pinned, newest = attempts.pin or (None if letter else resumed), self._bots[where.bot]
         moved = bool(letter and (letter.stopped.moved or letter.stopped.program is not newest))
         release = pinned or Invocation(newest, moved)
+        acted_on = attempts.fixed_inputs.get("outside", ())
         request: Json = {
             **self._common_fields(where),
+            **attempts.fixed_inputs,
             "number": where.turns + 1,
             "attempt": attempts.count + 1,
-            "outside": [each for each in attempts.outside if not each["name"].startswith(QUERY_URL)],
-            "begun": bool(pinned),
+            "outside": [
+                each for each in attempts.outside if not each["name"].startswith(QUERY_URL) or each in acted_on
+            ],
+            "begun": bool(attempts.pin),
+            "checkpoints": bool(self._seed),
             "moved": release.moved,
             **copy.deepcopy(task.cause),
             **({"journal": resumed.steps} if resumed else {}),
@@ -112,8 +120,9 @@ class Turns(Programs):
         has_begun = pinned or attempts.count or letter
         if task.mail.get("kind") == "call" and task.mail["deadline_ms"] <= self.now_ms and has_begun:
             request["mail"]["deadline_ms"] = 2**53 - 1  # a deadline does not stop a callee that has begun
-        result = self._run(where, release, request)
-        if self._seed and self._draw.random() < 0.1:  # the node crashes before the commit
+        result = ABORTED if attempts.is_aborted else self._run(where, release, request)
+        if self._seed and self._draw.random() < CRASH_RATE:  # the node crashes before the commit
+            attempts.outside = request["outside"]
             return
         error = result.get("error") or find_excess(request, result) or self._validate(where, result)
         if error := error or self._follow_journal(where, task, release, resumed, request, result):
@@ -141,9 +150,11 @@ class Turns(Programs):
         handled = self._run(where, release, request)
         letter = self._add_letter(where, attempts.task, resumed, result)
         letter.outside, letter.stopped.moved = request["outside"], letter.stopped.moved or release.moved
+        letter.fixed_inputs = attempts.fixed_inputs
         if not attempts.task.letter:
             letter.stopped.program = release.program
-        if not where.stopped_by and handled.get("rule", {}).get("pause", manifest.get("pause_on_dead_letter", True)):
+        pauses = manifest.get("pause_on_dead_letter", True) and not attempts.is_aborted
+        if not where.stopped_by and handled.get("rule", {}).get("pause", pauses):
             where.stopped_by = letter
         counted = {name: handled.get(name, []) for name in ("send", "mail", "timers")}
         self._commit(where, request, counted, bool(attempts.task.letter))
@@ -185,6 +196,7 @@ class Turns(Programs):
             steps=[*(before.steps or []), step],
             wait_number=before.wait_number if update.get("continues") else request["number"],
             size=size,
+            delay_ms=before.delay_ms if update.get("continues") else self.now_ms - request["now_ms"],
             about=before.about or (task.mail.get("about") if task.mail.get("personal", True) else None),
             retried=before.retried or bool(task.letter),
         )

@@ -42,8 +42,12 @@ class World(Turns):
         return self._ask(self._find(actor), name, text, "")
 
     def cancel(self, actor: Any) -> None:
-        """Cancels the suspended invocation, as `signet bot cancel` does. `actor` is as for `query`."""
+        """Cancels the suspended or failing invocation, as `signet bot cancel` does. `actor` is as for `query`."""
         where = self._find(actor)
+        can_be_told = where.suspended and not any(each.operator_cancels for each in where.waiting)
+        if where.attempts and where.attempts.count and not can_be_told:
+            where.attempts.is_aborted, where.attempts.next_ms = True, self.now_ms
+            return
         if not where.suspended:
             raise AssertionError(f"no invocation is suspended in {where.name}")
         mail = {**CANCELLATION, "bot": "", "actor": "", "id": str(next(self._count))}

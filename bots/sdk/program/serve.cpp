@@ -1,7 +1,7 @@
 #include "program/serve.hpp"
 
 #include "program/last_words.hpp"
-#include "row_lines.hpp"
+#include "program/node_sockets.hpp"
 #include "row_source.hpp"
 #include "signet/turn_json.hpp"
 #include "signet/witness.hpp"
@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdlib>
 #include <mutex>
 #include <system_error>
@@ -31,87 +30,6 @@ void be_modest() {
   pthread_setattr_default_np(&attributes);
   pthread_attr_destroy(&attributes);
 }
-
-class line_reader {
-public:
-  explicit line_reader(int descriptor) : descriptor_{descriptor} {}
-
-  /// Without its end. Nothing: the input has ended.
-  std::optional<std::string> next() {
-    for (;;) {
-      if (const auto end = text_.find('\n', looked_at_); end != std::string::npos) {
-        std::string line = text_.substr(0, end);
-        text_.erase(0, end + 1);
-        looked_at_ = 0;
-        return line;
-      }
-      looked_at_ = text_.size();
-      if (text_.size() > request_bytes_max)
-        throw std::invalid_argument{"this line is longer than " + std::to_string(request_bytes_max) + " bytes"};
-      if (!read_more())
-        return text_.empty() ? std::nullopt : std::optional{std::exchange(text_, {})};
-    }
-  }
-
-private:
-  bool read_more() {
-    char piece[16 * 1024];
-    ssize_t size = 0;
-    do
-      size = ::read(descriptor_, piece, sizeof piece);
-    while (size < 0 && errno == EINTR);
-    if (size < 0)
-      throw std::system_error{errno, std::generic_category(), "reading requests"};
-    text_.append(piece, static_cast<std::size_t>(size));
-    return size > 0;
-  }
-
-  int descriptor_;
-  std::string text_;
-  std::size_t looked_at_ = 0;  ///< no line ends before
-};
-
-void write_line(int descriptor, std::string line) {
-  line += '\n';
-  for (std::string_view rest = line; !rest.empty();) {
-    const auto size = ::write(descriptor, rest.data(), rest.size());
-    if (size < 0 && errno != EINTR)
-      throw std::system_error{errno, std::generic_category(), "writing results"};
-    rest.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-  }
-}
-
-/// The socket on which handlers read rows, if the node has opened one.
-class row_client {
-public:
-  /// As row_source.
-  bool read(turn_request& request, const rows_wanted& wanted) {
-    turn_result asked;
-    asked.id = request.id;
-    asked.read = wanted;
-    const std::lock_guard lock{mutex_};
-    if (!std::exchange(is_usable_, false))  // after an interrupted exchange, the next answer would be the wrong one
-      return false;
-    write_line(socket_, to_line(asked, request));
-    const auto answer = answers_.next();
-    is_usable_ = answer.has_value();
-    if (!answer || *answer == read_declined)
-      return false;
-    request.rows.push_back(read_range(*answer));
-    return true;
-  }
-
-private:
-  static int find_socket() {
-    const char* number = std::getenv(rows_variable);
-    return number != nullptr ? static_cast<int>(std::strtol(number, nullptr, 10)) : -1;
-  }
-
-  std::mutex mutex_;
-  const int socket_ = find_socket();
-  line_reader answers_{socket_};
-  bool is_usable_ = socket_ >= 0;
-};
 
 /// What the threads share: whoever is free takes the next request.
 class desk {
@@ -164,7 +82,8 @@ private:
   }
   turn_result run(turn_request& request) {
     if (!disguise_)
-      return run_turn(program_, request, {}, [&](const rows_wanted& wanted) { return rows_.read(request, wanted); });
+      return run_turn(program_, request, {}, [&](const rows_wanted& wanted) { return rows_.read(request, wanted); },
+                      [&](const outside_call& result) { return checkpoints_.record(request, result); });
     auto turn = witness_turn(program_, request, *disguise_);
     for (const auto& source : turn.asked)
       turn.result.trace += describe(source) + "\n";
@@ -185,6 +104,7 @@ private:
   std::mutex taking_, answering_;
   line_reader requests_;
   row_client rows_;
+  checkpoint_client checkpoints_;
   const int out_;
   const std::optional<std::uint64_t> disguise_;
   bool closed_ = false;

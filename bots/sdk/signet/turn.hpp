@@ -238,6 +238,8 @@ struct turn_request {
   bool moved = false;                     ///< another release has made the journal or the outside calls
   std::string timer_id{};                 ///< names a timer by the turn that has set it; may be empty
   std::string query{};                    ///< not empty: this is no turn, and the read-only handler of this name runs
+  bool checkpoints = false;               ///< the node can make the result of each effect durable while the turn runs
+  std::vector<http_wanted> sent{};        ///< the requests that the node has made since the previous run
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -287,7 +289,7 @@ struct turn_result {
   std::optional<http_wanted> http{};
   failure_rule rule{};
   std::optional<journal_update> journal{};
-  bool begin = false;  ///< as `read`: the handler is about to act outside, and the request was not `begun`
+  bool begin = false;  ///< as `read`: the handler is about to act outside, and the request was not `begun` or lacks a result of `outside`
   std::vector<http_wanted> more_http{};  ///< are sent together with `http`
   bool http_first = false;               ///< the first response is enough
   bool operator==(const turn_result&) const = default;

@@ -4,12 +4,13 @@
 // handler awaits stays pending. Nothing else refers to that promise, so the garbage collector removes the handler.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
+import { Checkpoints } from './checkpoints.js'
 import { EarlierStates } from './earlier-states.js'
 import { EffectScope } from './effect-scope.js'
 import { BotError, CallFailed, describeError } from './errors.js'
 import { Group, type Plan } from './group.js'
 import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
-import type { Demand, Range, RowsWanted, Suspension, TurnRequest } from './protocol.js'
+import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
 import { readRows } from './row-socket.js'
 import { Changes, Step } from './step.js'
 
@@ -53,6 +54,7 @@ export class Execution {
   readonly earlierStates = new EarlierStates()
 
   readonly #past: PastTurn[]
+  readonly #checkpoints: Checkpoints
   #position = 0
   /** The state that the previous step has left, as JSON. */
   #knownState?: string
@@ -72,6 +74,7 @@ export class Execution {
   ) {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
+    this.#checkpoints = new Checkpoints(now)
     this.#past = isGivenUp ? [] : past
     this.cause = (isGivenUp ? requests.filter((each) => each.message).at(-1) : undefined) ?? requests[0] ?? now
     this.step = new Step(this.replayed?.request ?? now)
@@ -157,7 +160,7 @@ export class Execution {
   }
 
   /** The turn does not end before `work` does, so that its result is recorded. If it throws, the turn fails. */
-  runEffect<T>({ name, work, place }: Effect<T>, key: string, record: (result: T) => void): Promise<void> {
+  runEffect<T>({ name, work, place }: Effect<T>, key: string, record: (result: T) => Recorded): Promise<void> {
     const scope = new EffectScope(this.step)
     const effect = runningEffect
       .run({ execution: this, scope }, async () => scope.start(() => work(key)))
@@ -165,13 +168,16 @@ export class Execution {
         (result) => {
           try {
             if (scope.hasChangedState) throw new BotError(CONTEXT_IN_EFFECT)
-            record(result)
+            return record(result)
           } catch (error) {
             this.#failEffect({ error: new BotError(`${place()}: ${describeError(error).error}`), isFinal: true })
           }
         },
         (error: unknown) => this.#failEffect({ error, outage: name })
       )
+      .then(async (recorded) => {
+        if (!(await this.#checkpoints.add(recorded))) this.demand({ begin: true })
+      })
     this.#effects.push(effect)
     return effect
   }

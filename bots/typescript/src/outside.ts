@@ -1,10 +1,11 @@
 // Effects, HTTP requests and queries: inputs from outside the turn, which are recorded for retries and replays.
-import { readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body } from './bytes.js'
+import { readContent, readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body } from './bytes.js'
 import { BotError, CallFailed } from './errors.js'
 import type { Effect, Execution } from './execution.js'
 import { encodeKey, type Key } from './keys.js'
 import { checkOptions } from './options.js'
 import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
+import type { Step } from './step.js'
 import { toJson, toMilliseconds } from './values.js'
 
 export interface HttpRequest {
@@ -40,7 +41,7 @@ export async function effect<T>(execution: Execution, wanted: Effect<T>) {
   if (recorded) return decodeResult(recorded) as T
   if (execution.replayed || !step.request.begun) execution.demand({ begin: true })
   const key = idempotencyKey(step.request, name)
-  await execution.runEffect(wanted, key, (result) => addRecord(step.outside, writeRecorded(name, encodeResult(result))))
+  await execution.runEffect(wanted, key, (result) => addRecord(step, writeRecorded(name, encodeResult(result))))
   return decodeResult(step.findRecorded(name) as Recorded) as T
 }
 
@@ -99,6 +100,7 @@ function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[numb
     if (typeof url !== 'string') throw new BotError('the url of an HTTP request must be a string')
     claimName(execution, name)
     const content = writeContent(body)
+    checkAgainstSent(execution, { name, method, url, ...content })
     step.requests.push([method, url, content])
     const recorded = step.findRecorded(name)
     const key = idempotencyKey(step.request, name)
@@ -106,6 +108,17 @@ function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[numb
     else missing.push({ name, key, url, method, headers, timeout_ms: toMilliseconds(timeout), ...content })
   }
   return [responses, missing]
+}
+
+/** Otherwise the handler would continue with values that the service has never seen. */
+function checkAgainstSent(execution: Execution, request: Omit<WantedRequest, 'key'>): void {
+  const sent = execution.step.request.sent?.find(({ name }) => name === request.name)
+  if (!sent) return
+  if (sent.method === request.method && sent.url === request.url && readContent(sent).equals(readContent(request)))
+    return
+  const what = `in the request "${request.name}": the request differs from the one that was sent under this name`
+  const error = new BotError(`${what}; take times and random values from the context or from an effect`)
+  execution.end({ kind: 'failed', error, isFinal: true })
 }
 
 function claimName({ step }: Execution, name: string): void {
@@ -129,13 +142,15 @@ function parseResponse(recorded: Buffer): HttpResponse {
   return { status: Number(status), headers, body, text: body.toString() }
 }
 
-function addRecord(records: Recorded[], record: Recorded): void {
-  const size = recordedBytes([...records, record])
+function addRecord(step: Step, record: Recorded): Recorded {
+  const size = (step.recordedBytes ?? recordedBytes(step.outside)) + recordedBytes([record])
   if (size > RECORDED_BYTES_MAX) {
     const excess = `bytes of outside calls and their answers: ${size}, and ${RECORDED_BYTES_MAX} are allowed`
     throw new BotError(`the result of an effect is too large; ${excess}`)
   }
-  records.push(record)
+  step.outside.push(record)
+  step.recordedBytes = size
+  return record
 }
 
 export function recordedBytes(records: Recorded[]): number {

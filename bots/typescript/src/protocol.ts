@@ -124,6 +124,8 @@ export interface TurnRequest extends Cause {
   journal?: JournalStep[]
   begun?: boolean
   moved?: boolean
+  checkpoints?: boolean
+  sent?: WantedRequest[]
   given_up?: string
   query?: string
 }

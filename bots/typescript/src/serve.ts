@@ -1,5 +1,6 @@
 // The process of a deployed bot: one request on each line of standard input, and one result on each line of standard output.
 import type { Program } from './bot.js'
+import { openCheckpointSocket } from './checkpoint-socket.js'
 import type { TurnRequest } from './protocol.js'
 import { openRowSocket } from './row-socket.js'
 import { witnessTurn } from './witness.js'
@@ -17,6 +18,7 @@ export async function serve(program: Program): Promise<never> {
   } else {
     const isWitnessed = option === '--witness' && value !== '0'
     openRowSocket()
+    openCheckpointSocket()
     await answerRequests(async (request) => {
       const result = await (isWitnessed ? witnessTurn(program, request) : program.turn(request))
       await writeLine({ id: request.id, ...result })

@@ -23,6 +23,8 @@ export class Step {
   readonly asked = new Set<string>()
   readonly requests: unknown[] = []
   queries = 0
+  /** The size of `outside`. It is computed for the first new effect. */
+  recordedBytes?: number
   readonly random: () => number
 
   /** `stateBefore` is JSON. */

@@ -146,6 +146,7 @@ function inputVerbs(script: Script): Verbs {
     effect: (name: string) => c.effect(name, () => `made by ${release}${script.last}`),
     failing_effect: (name: string) => c.effect(name, () => fail('away')),
     http: async (...request: Request) => show(await c.http(...named(request))),
+    unstable_http: async () => show(await c.http(...named(['pay', 'POST', 'ok', String(process.hrtime.bigint())]))),
     http_all: async (requests: Request[]) => (await c.httpAll(requests.map(named))).map(show).join(),
     http_first: (requests: Request[]) =>
       c.httpFirst(requests.map(named)).then(([index, each]) => `${index}:${show(each)}`),

@@ -1,5 +1,5 @@
 #pragma once
-// A stage at feature level 3 whose program is written with the SDK.
+// A stage at the newest feature level whose program is written with the SDK.
 
 #include "actors/bots/history.hpp"
 #include "signet/bot.hpp"
@@ -12,12 +12,13 @@
 namespace signet::testing {
 
 struct sdk_stage : stage {
-  explicit sdk_stage(const bots::program& of, bot_rules rules = {}, std::uint64_t seed = 1)
+  explicit sdk_stage(const bots::program& of, bot_rules rules = {}, std::uint64_t seed = 1,
+                     std::uint32_t level = level_newest)
       : stage{[&of](const bots::turn_request& request) {
                 return read_result(to_line(run_turn(of, bots::read_request(to_line(request))), request), request);
               },
               of.manifest(), seed} {
-    must_apply(level_raised_entry(3));
+    must_apply(level_raised_entry(level));
     start(rules);
   }
 

@@ -43,7 +43,10 @@ export function commit(
     else actor.rows.set(row.key, row)
   }
   for (const timer of result.timers ?? []) setTimer(cluster, actor, timer, cluster.now)
-  for (const mail of result.mail ?? []) post(cluster, actor, mail, isOptional)
+  for (const mail of result.mail ?? []) {
+    if (mail.deadline_ms) mail.deadline_ms += cluster.now - request.now_ms
+    post(cluster, actor, mail, isOptional)
+  }
   for (const number of result.seal ?? []) {
     const message = (number === 0 ? request.message?.link : undefined) ?? cluster.newLink()
     actor.waiting.push(cluster.task({ sealed: { message, seal: { message } } }, cluster.now + SEAL_DELAY))

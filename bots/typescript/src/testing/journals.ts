@@ -33,7 +33,7 @@ export function updateJournal(cluster: Cluster, turn: Turn, result: TurnResult):
     size,
     origin: resumed?.origin ?? task,
     about: resumed?.about ?? (mail?.personal === false ? undefined : mail?.about),
-    isPinned: Boolean(resumed?.isPinned || wait.blocks || request.begun),
+    isPinned: Boolean(resumed?.isPinned || wait.blocks || actor.attempts?.pin),
     wasRetried: Boolean(resumed?.wasRetried || task.letter),
     wasCancelled: Boolean(resumed?.wasCancelled),
     wait
@@ -42,7 +42,7 @@ export function updateJournal(cluster: Cluster, turn: Turn, result: TurnResult):
 }
 
 function makeStep(request: TurnRequest, { awaits, fingerprint, keeps_state }: Suspension): JournalStep {
-  const { contract, config, journal, begun, moved, state, ranges = [], ...inputs } = request
+  const { contract, config, journal, begun, moved, checkpoints, state, ranges = [], ...inputs } = request
   const recorded = {
     ...inputs,
     state: keeps_state ? state : null,
@@ -55,16 +55,18 @@ function makeStep(request: TurnRequest, { awaits, fingerprint, keeps_state }: Su
 function makeWait(cluster: Cluster, turn: Turn, update: Suspension, result: TurnResult): Invocation['wait'] {
   const loneCall = update.blocks ? undefined : result.mail?.find(({ kind }) => kind === 'call')
   const due_ms = loneCall?.deadline_ms ?? update.deadline_ms
+  const delay = update.continues && turn.resumed ? turn.resumed.wait.delay : cluster.now - turn.request.now_ms
   return {
     awaits: update.awaits,
     number: update.continues && turn.resumed ? turn.resumed.wait.number : turn.request.number,
     blocks: Boolean(update.blocks || loneCall),
     callees: loneCall ? [addressOf(loneCall)] : (update.callees ?? []),
-    deadline: due_ms ? makeDeadline(cluster, due_ms) : undefined
+    deadline: due_ms ? makeDeadline(cluster, due_ms, delay) : undefined,
+    delay
   }
 }
 
-function makeDeadline(cluster: Cluster, due_ms: number): Task {
+function makeDeadline(cluster: Cluster, due_ms: number, delay: number): Task {
   const timer = { name: DEADLINE_TIMER, due_ms, id: String(cluster.nextNumber()) }
-  return { ...cluster.task({ timer }, due_ms), isDeadline: true }
+  return { ...cluster.task({ timer }, due_ms + delay), isDeadline: true }
 }

@@ -1,7 +1,7 @@
 // What a node stores about conversations and actors.
 import type { Program } from '../bot.js'
 import { isAnswer } from '../protocol.js'
-import type { Cause, JournalStep, Mail, Recorded, Row, TimerChange } from '../protocol.js'
+import type { Cause, JournalStep, Mail, Recorded, Row, TimerChange, TurnRequest } from '../protocol.js'
 
 /** A cause that waits for its turn. */
 export interface Task {
@@ -43,6 +43,8 @@ export interface Invocation {
     blocks: boolean
     callees: string[]
     deadline?: Task
+    /** Is added to its deadlines, because a turn that has acted keeps its time through retries. */
+    delay: number
   }
 }
 
@@ -62,7 +64,11 @@ export interface Letter {
   release: Release
   stopped?: Invocation
   outside: Recorded[]
+  fixedInputs?: FixedInputs
 }
+
+/** The time, seed and answers to queries with which a turn has acted. */
+export type FixedInputs = Pick<TurnRequest, 'now_ms' | 'seed' | 'outside'>
 
 /** A turn that has failed or has begun to act outside. Nothing else runs in its actor before it. */
 export interface Attempts {
@@ -75,6 +81,8 @@ export interface Attempts {
   isOutage: boolean
   error?: string
   outside: Recorded[]
+  fixedInputs?: FixedInputs
+  isAborted?: boolean
   pin?: Release
 }
 

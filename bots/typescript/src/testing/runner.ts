@@ -8,6 +8,8 @@ import { Cluster, copyJson } from './cluster.js'
 import { encodeResponse, fetchInto, type RequestFailure } from './http.js'
 import type { Actor } from './model.js'
 
+export const CRASH_RATE = 0.1
+
 export function makeRequest(cluster: Cluster, actor: Actor, cause: Cause): TurnRequest {
   return {
     id: 0,
@@ -24,7 +26,7 @@ export function makeRequest(cluster: Cluster, actor: Actor, cause: Cause): TurnR
   }
 }
 
-/** Adds to `request` what the program has demanded. `begun` is then set if the turn has acted outside. */
+/** Adds to `request` what the program has demanded. A turn that acts outside is pinned. */
 export async function runProgram(
   cluster: Cluster,
   actor: Actor,
@@ -33,9 +35,13 @@ export async function runProgram(
 ): Promise<TurnResult> {
   for (;;) {
     const result = copyJson(await program.turn(copyJson(request)))
+    const recorded = request.outside ?? []
     const outside = (request.outside = result.outside ?? [])
     const wanted = [result.http ?? []].flat()
-    request.begun ||= result.begin || wanted.some(({ url }) => !isInternal(url))
+    const sent = wanted.filter(({ url }) => !isInternal(url))
+    request.sent = sent.length > 0 ? sent : undefined
+    if (result.begin || request.sent) pinTurn(actor, program, request)
+    else if (wanted.length > 0) request.begun = false // The answer becomes a fixed input if the turn acts on it.
     if (result.read) (request.ranges ??= []).push(readRange(actor, result.read))
     else if (!result.begin && wanted.length === 0) return result
     const failures: RequestFailure[] = []
@@ -47,7 +53,17 @@ export async function runProgram(
     const [failure] = failures
     if (failure && (!result.http_first || failures.length === wanted.length))
       return { error: failure.error, rule: { ...result.rule, ...failure.rule } }
+    const isResultLost = cluster.seed && outside.length > recorded.length && cluster.random() < CRASH_RATE
+    if (isResultLost) request.outside = recorded
   }
+}
+
+function pinTurn({ attempts }: Actor, program: Program, request: TurnRequest): void {
+  const { now_ms, seed, outside, moved = false } = request
+  request.begun = true
+  if (!attempts) return
+  attempts.pin ??= { program, moved }
+  attempts.fixedInputs = { now_ms, seed, outside }
 }
 
 /** The result has an error, or one mail that is the answer or the refusal. */

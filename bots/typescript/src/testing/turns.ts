@@ -9,10 +9,10 @@ import { findExcess } from './limits.js'
 import { applyCancel, post, refusalOf } from './mail.js'
 import { byDueTime, endsWait, isCancel } from './model.js'
 import type { Actor, Attempts, Invocation, Release, Task } from './model.js'
-import { makeRequest, runProgram } from './runner.js'
+import { CRASH_RATE, makeRequest, runProgram } from './runner.js'
 
 const TURNS_AT_ONCE_MAX = 100_000
-const CRASH_RATE = 0.1
+const ABORTED: TurnResult = { error: 'an operator cancelled this turn while it was failing', rule: { attempts: 1 } }
 
 export async function runUntil(cluster: Cluster, end: number): Promise<void> {
   for (let turns = 0; turns <= TURNS_AT_ONCE_MAX; turns++) {
@@ -67,10 +67,11 @@ async function attempt(cluster: Cluster, actor: Actor, task: Task, resumed: Invo
   const { now } = cluster
   const outside = task.letter?.outside ?? []
   const attempts = (actor.attempts ??= { task, since: now, next: now, count: 0, faults: 0, isOutage: false, outside })
+  attempts.fixedInputs ??= task.letter?.fixedInputs
   const turn = prepare(cluster, actor, attempts, resumed)
   const { release, request } = turn
-  const result = await runProgram(cluster, actor, release.program, request)
-  if (request.begun) attempts.pin ??= { ...release }
+  const result = attempts.isAborted ? ABORTED : await runProgram(cluster, actor, release.program, request)
+  attempts.outside = request.outside ?? []
   if (cluster.seed && cluster.random() < CRASH_RATE) return
   const error =
     result.error ??
@@ -93,12 +94,15 @@ function prepare(cluster: Cluster, actor: Actor, attempts: Attempts, resumed: In
     program,
     moved: Boolean(letter && (letter.release.moved || letter.release.program !== program))
   }
+  const actedOn = new Set(attempts.fixedInputs?.outside?.map(({ name }) => name))
   const request = {
     ...makeRequest(cluster, actor, task.cause),
+    ...attempts.fixedInputs,
     attempt: attempts.count + 1,
-    outside: attempts.outside.filter(({ name }) => !name.startsWith('signet:query/')),
+    outside: attempts.outside.filter(({ name }) => !name.startsWith('signet:query/') || actedOn.has(name)),
     journal: resumed?.steps,
-    begun: pinned !== undefined,
+    begun: attempts.pin !== undefined,
+    checkpoints: Boolean(cluster.seed),
     moved: release.moved
   }
   const hasStarted = pinned || attempts.count > 0 || letter
@@ -116,7 +120,6 @@ async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, res
   attempts.error = result.error
   attempts.next = cluster.now + Math.min(60_000, 200 * 2 ** attempts.count++)
   attempts.faults += attempts.isOutage ? 0 : 1
-  attempts.outside = turn.request.outside ?? []
   const isLast = attempts.isOutage ? cluster.now >= attempts.since + retry_ms : attempts.faults >= faultsMax
   if (isLast) await giveUp(cluster, turn, result)
 }
@@ -129,13 +132,15 @@ async function giveUp(
   const last = { ...request, ranges: undefined, given_up: failure.error, begun: true }
   const { send, mail, timers, rule } = await runProgram(cluster, actor, release.program, last)
   const letter = addLetter(cluster, actor, task, failure, resumed !== undefined)
+  const pauses = (release.program.describe().pause_on_dead_letter ?? true) && !actor.attempts?.isAborted
+  letter.fixedInputs = actor.attempts?.fixedInputs
   endTask(cluster, actor, task)
   letter.outside = last.outside ?? []
   letter.release = {
     program: task.letter ? letter.release.program : release.program,
     moved: letter.release.moved || release.moved
   }
-  if (rule?.pause ?? release.program.describe().pause_on_dead_letter ?? true) actor.stoppedBy ??= letter
+  if (rule?.pause ?? pauses) actor.stoppedBy ??= letter
   const kept = { send, mail, timers }
   if (!findExcess(last, kept) && !findRejection(cluster, actor, kept))
     commit(cluster, actor, last, kept, task.letter !== undefined)

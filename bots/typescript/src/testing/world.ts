@@ -104,6 +104,11 @@ export class World {
   async cancel(target: ActorName | Person): Promise<void> {
     await this.settle()
     const actor = this.#find(target)
+    const canBeTold = actor.suspended && !actor.pendingMail.some((mail) => !mail.actor)
+    if (actor.attempts?.count && !canBeTold) {
+      Object.assign(actor.attempts, { isAborted: true, next: this.#cluster.now })
+      return
+    }
     if (!actor.suspended) fail(`no invocation is suspended in ${actor.name}`)
     postOperatorCancel(this.#cluster, actor)
   }

@@ -121,6 +121,8 @@ bool use_inputs(context& c, const std::string& verb, const std::string& text, co
     run.last = std::to_string(c.random()());
   else if (verb == "http")
     run.last = request(c, step);
+  else if (static int runs = 0; verb == "unstable_http")
+    run.last = request(c, {verb, "pay", "POST", "ok", std::to_string(++runs)});
   else if (verb == "effect")
     run.last = c.effect(text, [&](const std::string&) { return "made by " + run.release + run.last; });
   else if (verb == "failing_effect")

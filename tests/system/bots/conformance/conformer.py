@@ -7,6 +7,7 @@
     print TEXT                              writes a line to the bot's log
     catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
     in_effect STEP                          takes a step that does not wait inside an effect
+    unstable_http                           posts a body that is different in every run
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
@@ -14,6 +15,7 @@ The release "p" is a second bot, "partner". Actors of the kind "brief" have one 
 An error that is a script is run by the dead letter handler. The bot and the kind "box" have the query "run", whose text is a script
 without waits. A file may hold a script too. conformer_workflow.py lists further steps.
 """
+import itertools
 import json
 import pathlib
 
@@ -21,6 +23,7 @@ import signet_bot
 from conformer_workflow import WorkflowSteps, describe
 
 RELEASE = "conformer release 1"[-1]
+RUNS = itertools.count()
 
 
 class Script(WorkflowSteps):
@@ -196,6 +199,9 @@ class Script(WorkflowSteps):
     def do_http(self, name, method, path, body, headers=None):
         answer = self.c.http(name, self.c.config("service") + path, method, headers, body)
         return f"{answer.status} {answer.body.decode()}"
+
+    def do_unstable_http(self, _):
+        return self.do_http("pay", "POST", "ok", str(next(RUNS)))
 
     def do_effect(self, name):
         return self.c.effect(name, lambda key: f"made by {self.version_name}{self.last}")

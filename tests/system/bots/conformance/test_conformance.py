@@ -10,6 +10,7 @@ import unittest
 from actor_rules import ActorRules
 from ask_rules import AskRules
 from cancel_rules import CancelRules
+from checkpoint_rules import CheckpointClockRules, CheckpointRules
 from clock_rules import ClockRules
 from cpp_rules import CppRules, DialogueRules
 from delivery_rules import DeliveryRules
@@ -30,19 +31,21 @@ class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules
     pass
 
 
-class Rules(TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, MistakeRules, WorkflowRules):
+class Rules(
+    TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, MistakeRules, CheckpointRules, WorkflowRules
+):
     pass
 
 
-class InPythonWorld(Rules, ClockRules, unittest.TestCase):
+class InPythonWorld(Rules, ClockRules, CheckpointClockRules, unittest.TestCase):
     open_environment = PythonWorld
 
 
-class InCppWorld(Rules, ClockRules, CppRules, AskRules, unittest.TestCase):
+class InCppWorld(Rules, ClockRules, CheckpointClockRules, CppRules, AskRules, unittest.TestCase):
     open_environment = CppWorld
 
 
-class InTypeScriptWorld(Rules, ClockRules, DialogueRules, AskRules, unittest.TestCase):
+class InTypeScriptWorld(Rules, ClockRules, CheckpointClockRules, DialogueRules, AskRules, unittest.TestCase):
     open_environment = TypeScriptWorld
 
 

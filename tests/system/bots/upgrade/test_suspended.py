@@ -83,7 +83,7 @@ class Suspended(Operating):
             if node is self.node:
                 for words in ["deploy", HERE.parent / "inquirer.py"], ["cancel", "cpp_bank", "--user", "alice"]:
                     self.assertIn("finish the rolling upgrade", self.try_order("bot", *words).stderr)
-        wait_for("feature level 3", lambda: all(each.replica().get("level") == 3 for each in cluster.members))
+        wait_for("feature level 3", lambda: all(each.replica().get("level", 0) >= 3 for each in cluster.members))
         self.deploy_banks(pathlib.Path(newer).parent, True)
         for bank in BANKS:
             self.assertEqual([each["pinned"] for each in self.order("bot", "releases", bank)[0]], [1, 0])

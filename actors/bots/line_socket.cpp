@@ -1,19 +1,13 @@
-#include "actors/bots/row_server.hpp"
+#include "actors/bots/line_socket.hpp"
 
 #include <array>
 #include <cerrno>
 #include <sys/socket.h>
 
 namespace signet {
-namespace {
 
-/// Enough for two keys in which every byte is escaped.
-constexpr std::size_t row_request_bytes_max = 8'192;
-
-} // namespace
-
-descriptor row_server::open() {
-  *this = {};
+descriptor line_socket::open() {
+  *this = line_socket{line_bytes_max_};
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
     return descriptor{};
@@ -21,13 +15,16 @@ descriptor row_server::open() {
   return descriptor{ends[1]};
 }
 
-pollfd row_server::awaited() const {
+pollfd line_socket::awaited() const {
   return {socket_.get(), static_cast<short>(unsent_.empty() ? POLLIN : POLLOUT), 0};
 }
 
-void row_server::serve(const std::function<std::string(std::string_view)>& answer) {
-  if (unsent_.empty())
-    receive(answer);
+void line_socket::send(std::string_view line) {
+  unsent_.append(line).push_back('\n');
+  flush();
+}
+
+void line_socket::flush() {
   if (!socket_ || unsent_.empty())
     return;
   const auto sent = ::send(socket_.get(), unsent_.data(), unsent_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -37,13 +34,14 @@ void row_server::serve(const std::function<std::string(std::string_view)>& answe
     socket_.close();
 }
 
-void row_server::receive(const std::function<std::string(std::string_view)>& answer) {
-  std::array<char, 1'024> buffer{};
+void line_socket::serve(const std::function<void(std::string_view)>& take) {
+  if (!unsent_.empty())
+    return flush();
+  std::array<char, 8'192> buffer{};
   const auto size = ::recv(socket_.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (size < 0 && (errno == EAGAIN || errno == EINTR))
     return;
-  const auto take = [&](std::string_view line) { unsent_.append(answer(line)).push_back('\n'); };
-  if (size <= 0 || !requests_.add({buffer.data(), static_cast<std::size_t>(size)}, row_request_bytes_max, take))
+  if (size <= 0 || !requests_.add({buffer.data(), static_cast<std::size_t>(size)}, line_bytes_max_, take))
     socket_.close();
 }
 
