@@ -331,6 +331,8 @@ std::string_view name(happening what) {
     case happening::tell_arrived: return "tell_arrived";
     case happening::timer_recurred: return "timer_recurred";
     case happening::requests_joined: return "requests_joined";
+    case happening::steps_finished: return "steps_finished";
+    case happening::step_repeated: return "step_repeated";
     case happening::grown: return "grown";
     case happening::restored: return "restored";
     case happening::log_forgotten: return "log_forgotten";

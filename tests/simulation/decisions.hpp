@@ -92,6 +92,8 @@ enum class happening : std::uint8_t {
   tell_arrived,           ///< a delayed one, or one behind a cancellation
   timer_recurred,
   requests_joined,
+  steps_finished,
+  step_repeated,
   trailer_bytes,              ///< a record of which contents have gone
   snapshot_advanced,        ///< on one node
   snapshot_installed,        ///< by a blank node

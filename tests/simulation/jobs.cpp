@@ -9,7 +9,8 @@ using namespace storage;
 namespace {
 
 constexpr std::size_t asked_user = 1;
-constexpr std::array job_verbs{"first", "first", "all", "all", "later", "cancel", "every", "http"};
+constexpr std::array job_verbs{"first", "first", "all",   "all",   "later", "cancel",
+                               "every", "http",  "steps", "steps", "steps"};
 
 /// How notes begin, and what they show.
 constexpr std::pair<std::string_view, happening> counted_notes[] = {
@@ -18,6 +19,7 @@ constexpr std::pair<std::string_view, happening> counted_notes[] = {
     {"answered", happening::question_answered},    {"unanswered", happening::question_timed_out},
     {"work stopped", happening::callee_cancelled}, {"told", happening::tell_arrived},
     {"tick", happening::timer_recurred},           {"fetched", happening::requests_joined},
+    {"steps taken", happening::steps_finished},
 };
 
 } // namespace
@@ -26,11 +28,35 @@ const bots::program& jobs::program(std::string_view) const { return jobs_program
 
 bots::turn_result jobs::run(std::string_view version, bots::turn_request request) {
   const bool continues = !request.journal.empty() || std::holds_alternative<bots::timer_fired>(request.cause);
-  if (!version.ends_with("broken") || !continues || !request.actor.starts_with("job/") || request.actor.back() % 3 != 0)
-    return bots::run_turn(program(version), request);
+  const auto run_effect = [this](std::string_view, const std::string& key, const auto& make_body) {
+    const auto result = call_service(make_body(key), key);
+    if (!result)
+      throw bots::error{"the response is lost"};
+    return *result;
+  };
+  const bool is_broken =
+      version.ends_with("broken") && continues && request.actor.starts_with("job/") && request.actor.back() % 3 == 0;
+  auto result = bots::run_turn(program(version), request, run_effect);
+  if (!is_broken || result.begin) // a broken turn fails after its first effect, if it has any
+    return result;
   bots::turn_result failed;
+  failed.outside = result.outside;
   failed.error = "a bug";
   return failed;
+}
+
+std::optional<bots::http_response> jobs::serve(const bots::http_wanted& wanted) {
+  if (wanted.request.url != steps_url)
+    return workload::serve(wanted);
+  const auto result = call_service(wanted.request.body, wanted.key);
+  return result ? std::optional{bots::http_response{.body = *result}} : std::nullopt;
+}
+
+std::optional<std::string> jobs::call_service(const std::string& body, const std::string& key) {
+  auto result = service_.receive(body, key);
+  if (world_.traced())
+    world_.say("the service answers " + body + " with " + result);
+  return !world_.quiet() && how_.percent(5) ? std::nullopt : std::optional{std::move(result)};
 }
 
 std::vector<std::string> jobs::next_messages(std::size_t user) {
@@ -50,6 +76,8 @@ std::string jobs::start_job(std::size_t user) {
 }
 
 void jobs::check_outcome(const read_txn& txn) {
+  service_.check();
+  world_.count(happening::step_repeated, service_.repeats());
   std::set<std::string> notes;
   for (const auto& key : read_keys(txn, "notes")) {
     const auto note = key.substr(0, key.rfind(" #"));

@@ -5,7 +5,9 @@
 //   no note was written twice
 //   every job has begun and ended, and so has every call that it has started, unless its user was erased
 //   every tell that was not cancelled has run, and only the operator has interrupted a job
+//   the rules of outside_service.hpp have held
 
+#include "tests/simulation/outside_service.hpp"
 #include "tests/simulation/workload.hpp"
 
 namespace signet::simulation {
@@ -14,6 +16,7 @@ class jobs final : public workload {
 public:
   explicit jobs(world& in) : workload{in, "jobs"} {}
   bots::turn_result run(std::string_view version, bots::turn_request request) override;
+  std::optional<bots::http_response> serve(const bots::http_wanted& wanted) override;
 
 private:
   struct started {
@@ -26,10 +29,13 @@ private:
   bool is_personal(const std::string&) const override { return true; }
   void check_outcome(const storage::read_txn& txn) override;
 
+  /// Nothing: the service has acted, and its response is lost.
+  std::optional<std::string> call_service(const std::string& body, const std::string& key);
   std::string start_job(std::size_t user);
   void check_job(const std::set<std::string>& notes, std::int64_t id) const;
 
   std::map<std::int64_t, started> jobs_;
+  outside_service service_;
 };
 
 } // namespace signet::simulation

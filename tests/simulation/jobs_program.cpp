@@ -1,6 +1,7 @@
 #include "tests/simulation/jobs_program.hpp"
 
 #include "tests/simulation/bank.capnp.h"
+#include "tests/simulation/outside_service.hpp"
 
 #include <sstream>
 
@@ -131,6 +132,50 @@ void send_requests(context& c, const job& it) {
   it.note(c, "end");
 }
 
+/// The function of an effect returns the request, which the workload passes to the service.
+class step_sequence {
+public:
+  step_sequence(context& c, std::int64_t id) : c_{c}, step_{id} {}
+  void effect(const std::string& name) {
+    step_.previous_result = c_.effect(name, [body = next(name)](const std::string&) { return body; });
+  }
+  void request(const std::string& name) {
+    step_.previous_result = c_.http(name, {.url = std::string{steps_url}, .method = "POST", .body = next(name)}).body;
+  }
+
+private:
+  std::string next(const std::string& name) {
+    ++step_.position;
+    step_.name = name;
+    step_.inputs = std::to_string(ms_of(c_.now())) + "/" + std::to_string(c_.random()());
+    return step_.to_text();
+  }
+
+  context& c_;
+  step_request step_;
+};
+
+dialogue take_steps(context& c, const job it) {
+  step_sequence steps{c, it.id};
+  steps.effect("decide");
+  steps.request("reserve");
+  steps.effect("pay");
+  const milliseconds limit{it.short_ms + it.pause_ms / 4}; // the answer and the timeout are often close together
+  const auto began = c.now();
+  std::string outcome = "ship";
+  try {
+    co_await c.timeout(c.call("worker", it.own_worker(), it.mail("work", it.short_ms)), limit);
+  } catch (const call_failed& failure) {
+    it.note_failure(c, failure, began + limit, "timed out");
+    outcome = failure.late ? "refund" : "withdraw";
+  }
+  steps.effect(outcome);
+  steps.request("notify");
+  steps.effect("archive");
+  it.note(c, "steps taken");
+  it.note(c, "end");
+}
+
 dialogue ask_user(context& c, const job it) {
   const milliseconds limit{2 * it.pause_ms};
   const auto began = c.now();
@@ -164,6 +209,8 @@ dialogue run_job(context& c) {
   it.note(c, "begin");
   if (it.verb == "first")
     return wait_for_first(c, it);
+  if (it.verb == "steps")
+    return take_steps(c, it);
   if (it.verb == "all")
     return wait_for_all(c, it);
   return it.verb == "later" || it.verb == "cancel" ? cancel_after_pause(c, it) : run_without_waiting(c, it);

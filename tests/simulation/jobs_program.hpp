@@ -8,6 +8,8 @@
 //   cancel   makes a worker sleep long, and after the pause cancels that and a tell which has not started
 //   every    runs a recurring timer twice
 //   http     sends three requests together, and then takes the first response of two more
+//   steps    calls outside_service.hpp several times before a timed call, and directly after its answer, its timeout or
+//            a cancellation
 //   ask      (in the conversation) asks a question, and takes the next message as the answer unless the pause ends
 //   first
 //
@@ -20,6 +22,8 @@ namespace signet::simulation {
 
 /// Jobs with this long duration send impersonal mail. Their long work ends only if it is cancelled.
 inline constexpr std::int64_t job_hour_ms = 3'600'000;
+
+inline constexpr std::string_view steps_url = "https://steps.invalid/";
 
 const bots::program& jobs_program();
 

@@ -45,7 +45,7 @@ constexpr known_bug known_bugs[] = {
   {"KEYS_STAY", 500},       {"REMAINS_DIFFER", 500},    {"RESENT_STAYS", 500},
   {"FOLD_UNREAD", 500},     {"FOLD_BY_SIGHT", 500},     {"EARLIER_LOST", 500},        {"DELETE_EARLY", 500},
   {"PIN_IGNORED", 500},     {"LETTER_FORGETS", 500},    {"DEADLINE_ABANDONS", 500},  {"STALE_EXECUTOR", 500},
-  {"ACK_UNCOMMITTED", 500},
+  {"ACK_UNCOMMITTED", 500}, {"RESULTS_FORGOTTEN", 500}, {"CAUSE_UNPINNED", 500},
   {"CONTENTS_UNASKED", 0, "absent_member"}, {"SEND_FOLDED", 0, "asked_for_what_is_gone"},
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},

@@ -22,7 +22,7 @@ public:
   /// the error "a bug".
   virtual bots::turn_result run(std::string_view version, bots::turn_request request) = 0;
   /// The HTTP service, which returns the body of the request. Nothing: it fails, before or after it has acted.
-  std::optional<bots::http_response> serve(const bots::http_wanted& wanted);
+  virtual std::optional<bots::http_response> serve(const bots::http_wanted& wanted);
   /// Runs a query that reads no rows.
   query_outcome query(const storage::read_txn& txn, const bot_query& asked) const;
 
