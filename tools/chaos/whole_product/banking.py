@@ -3,11 +3,9 @@ import collections
 import itertools
 import json
 import pathlib
-import socket
-import socketserver
-import threading
 import time
 
+from .line_service import start_service
 from .people import Json, Person
 from .environment import Environment
 
@@ -22,28 +20,17 @@ class Bank:
         self.paid_at: dict[int, float] = {}
         self.is_of_older_release = False
         self.began_on_older_release = env.newer is not None
-        bank = self
-
-        class Fees(socketserver.StreamRequestHandler):
-            def handle(self) -> None:
-                if len(words := self.rfile.readline().decode().split()) == 3:
-                    self.wfile.write(b"+" if bank.take_fee(int(words[0]), words[1], words[2]) else b"-")
-
-        with socket.socket(
-            type=socket.SOCK_DGRAM
-        ) as probe:  # sends nothing; it finds the address at which the nodes reach this process
-            probe.connect(env.cluster.nodes[0].address)
-            self.service = socketserver.ThreadingTCPServer((probe.getsockname()[0], 0), Fees)
-        self.service.daemon_threads = True
-        threading.Thread(target=self.service.serve_forever, daemon=True).start()
+        self.service = start_service(env, self.take_fee)
         self.deploy(1)
 
-    def take_fee(self, transfer: int, path: str, key: str) -> bool:
+    def take_fee(self, line: str) -> str:
         """The answer to the first payment of every third transfer is lost."""
+        number, path, key = line.split()
+        transfer = int(number)
         is_first = transfer not in self.paid_at
         self.keys[transfer].add((path, key))
         self.paid_at[transfer] = time.time()
-        return not (is_first and transfer % 3 == 0)
+        return "-" if is_first and transfer % 3 == 0 else "+"
 
     def deploy(self, sequence: int, is_broken: bool = False) -> None:
         source = pathlib.Path(__file__).with_name("bank_bot.py").read_text().replace("VERSION", str(time.time_ns()))

@@ -1,0 +1,86 @@
+"""Jobs with several effects in a turn, as the service sees them.
+
+Every request gets a different result and quotes the results before it. So all requests for one step of a job are equal,
+unless a finished step has run again, or the job has changed its path, idempotency key, time or random seed.
+"""
+import itertools
+import json
+import pathlib
+import random
+import time
+
+from ..environment import Environment
+from ..line_service import start_service
+from ..model import Finding
+
+STEP_S = 0.1  # faults then often interrupt a turn
+OUTCOME_STEP, LAST_STEP = 3, 4
+
+
+class Jobs:
+    def __init__(self, env: Environment) -> None:
+        self.env = env
+        self.numbers = itertools.count(1)
+        self.requests: dict[str, list[str]] = {}  # of the jobs of this round
+        self.service = start_service(env, self.answer)
+        self.deploy()
+
+    def deploy(self) -> None:
+        source = pathlib.Path(__file__).parent.with_name("steps_bot.py").read_text()
+        program = self.env.cluster.directory / "steps.py"
+        program.write_text(source.replace("SETTINGS", json.dumps(self.service.server_address)))
+        self.env.bots["steps"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
+
+    def answer(self, request: str) -> str:
+        """Some responses are lost."""
+        self.requests.get(json.loads(request)[0], []).append(request)
+        time.sleep(STEP_S)
+        result = next(self.numbers)
+        return "" if result % 23 == 0 else f"{result}\n"
+
+
+def prepare(env: Environment) -> None:
+    """The older release has no checkpoints, so the jobs start after the upgrade."""
+    if not env.newer:
+        env.state["jobs"] = Jobs(env)
+
+
+def resume(env: Environment) -> None:
+    if "jobs" not in env.state:
+        prepare(env)
+    elif env.operation == "restore":  # it repeats the steps after the backup, which may also be older than the bot
+        env.state["jobs"].requests.clear()
+        env.state["jobs"].deploy()
+
+
+def step(env: Environment, rng: random.Random) -> bool:
+    if not (jobs := env.state.get("jobs")):
+        return True
+    job = f"j{next(jobs.numbers)}"
+    jobs.requests[job] = []
+    text = f"{job} {rng.randrange(100, 500)} {rng.randrange(300, 1500)}"
+    return rng.choice((env.alice, env.guest)).send(env.bots["steps"], text) is not None
+
+
+def steps_of(requests: list[str]) -> dict[int, str]:
+    steps: dict[int, str] = {}
+    for request in requests:
+        if (first := steps.setdefault(json.loads(request)[1], request)) != request:
+            raise Finding("steps-differ", f"one step was requested as {first.strip()} and as {request.strip()}")
+    return steps
+
+
+def check(env: Environment) -> None:
+    jobs: Jobs = env.state["jobs"]
+    started = {job: requests for job, requests in jobs.requests.items() if requests}
+
+    def check_finished() -> None:
+        for job, requests in started.items():
+            if LAST_STEP not in steps_of(requests):
+                raise Finding("steps-unfinished", f"job {job} has stopped after {requests[-1].strip()}")
+
+    env.eventually(check_finished, 90)
+    for job, requests in started.items():
+        steps = steps_of(jobs.requests.pop(job))
+        env.counts[f"jobs with {json.loads(steps[OUTCOME_STEP])[2]}"] += 1
+        env.counts["steps repeated"] += len(requests) - len(steps)
