@@ -3,15 +3,14 @@ list(FILTER sources EXCLUDE REGEX "/actors/gateway/")
 file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
 set(decisions
-  bots/actor_turns.cpp bots/conversation_mail.cpp bots/conversation_order.cpp bots/conversation_troubles.cpp bots/journal.cpp bots/mail_content.cpp
-  bots/query_rules.cpp bots/cancellations.cpp bots/conversation_admission.cpp bots/delayed_tells.cpp bots/recurring_timers.cpp bots/ready_queue.cpp bots/turn_requests.cpp
-  bots/pinned_hosts.cpp bots/placed_hosts.cpp requests/request_progress.cpp bots/turn_inputs.cpp bots/turn_runs.cpp bots/turn_checkpoints.cpp bots/checkpoint_waits.cpp bots/unwritten_rows.cpp
-  bots/bot_core.cpp bots/bot_hosts.cpp bots/conversation_queue.cpp bots/stored_bot.cpp bots/turn_judge.cpp clock/judged_clock.cpp
+  bots/bot_core.cpp bots/stored_bot.cpp bots/queries/query_rules.cpp requests/request_progress.cpp clock/judged_clock.cpp
   delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
   session/core_flow.cpp session/login.cpp session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
   session/stored_reads.cpp session/ordered_input.cpp replica/read_barrier.cpp delivery/unwritten.cpp supervision/backoff.cpp)
 list(TRANSFORM decisions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+file(GLOB scheduling CONFIGURE_DEPENDS bots/records/*.cpp bots/scheduler/*.cpp bots/dispatch/*.cpp)
+list(APPEND decisions ${scheduling})
 list(REMOVE_ITEM sources ${decisions})
 add_library(signet_decisions OBJECT ${decisions})
 target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_bot_turn PRIVATE nlohmann_json::nlohmann_json signet_flags)
@@ -25,8 +24,9 @@ endif()
 
 signet_compile_by_room(signet_decisions signet_actors)
 signet_merge_directories(signet_decisions session clock delivery fanout replica requests sender supervision)
+signet_merge_directories(signet_decisions bots dispatch queries records scheduler)
 signet_merge_directories(signet_actors admin actors clock healing retention sealing supervision)
-signet_merge_directories(signet_actors bots bridge files listeners requests sandbox security)
+signet_merge_directories(signet_actors bots bridge files hosting http listeners process queries requests sandbox security)
 signet_merge_directories(signet_actors session delivery fanout links replica sender)
 signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
 signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp

@@ -3,7 +3,7 @@
 #include "actors/admin/draining.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/routes.hpp"
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/node_state.hpp"
 #include "actors/replica/replica.hpp"

@@ -1,7 +1,7 @@
 #include "actors/admin/actor_queries.hpp"
 
-#include "actors/bots/actor_turns.hpp"
-#include "actors/bots/bot_settings.hpp"
+#include "actors/bots/hosting/bot_settings.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/requests/bot_query.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"

@@ -1,7 +1,7 @@
 #include "actors/admin/backup_schedule.hpp"
 
 #include "actors/admin/node_status.hpp"
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/backup/bucket_claim.hpp"

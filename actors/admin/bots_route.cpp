@@ -4,7 +4,7 @@
 #include "actors/admin/invocation_queries.hpp"
 #include "actors/admin/timer_display.hpp"
 #include "actors/bots/bot_runner.hpp"
-#include "actors/bots/rendezvous.hpp"
+#include "actors/bots/dispatch/rendezvous.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "signet/turn_json.hpp"

@@ -3,7 +3,7 @@
 // the log, and answered when they are applied.
 // The requests are those of messages/admin/bots.hpp.
 
-#include "actors/bots/trusted_bots.hpp"
+#include "actors/bots/process/trusted_bots.hpp"
 #include "messages/actors.hpp"
 #include "messages/admin/bots.hpp"
 #include "messages/admin/node_status.hpp"

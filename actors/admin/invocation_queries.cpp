@@ -1,6 +1,6 @@
 #include "actors/admin/invocation_queries.hpp"
 
-#include "actors/bots/actor_turns.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "invocation_rules.hpp"
 #include "signet/turn_json.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 // The parts of a running node that the admin routes use.
 
-#include "actors/bots/trusted_bots.hpp"
+#include "actors/bots/process/trusted_bots.hpp"
 #include "actors/supervision/directory.hpp"
 #include "messages/envelope/keys.hpp"
 #include "storage/lmdb/environment.hpp"

@@ -1,6 +1,6 @@
 #include "actors/admin/timer_display.hpp"
 
-#include "actors/bots/delayed_tells.hpp"
+#include "actors/bots/records/delayed_tells.hpp"
 #include "messages/util/typed_values.hpp"
 #include "storage/views/actors.hpp"
 

@@ -17,7 +17,7 @@
 //  7. From feature level 4 on, a handler sees the result of an effect or request only when that is durable: turn_checkpoints.hpp.
 // Whose turn is next: conversation_queue. Where it runs, and who is to blame: bot_hosts. This class keeps the log.
 
-#include "actors/bots/bot_hosts.hpp"
+#include "actors/bots/dispatch/bot_hosts.hpp"
 
 namespace signet {
 
@@ -60,7 +60,7 @@ private:
   permalink who_;
   cluster_id cluster_;
   const signing_key& key_;
-  bot_scene scene_;
+  scheduler_context scene_;
   conversation_queue queue_{scene_};
   bot_hosts hosts_{scene_, queue_};
 

@@ -1,7 +1,7 @@
 #include "actors/bots/bot_runner.hpp"
 
-#include "actors/bots/actor_turns.hpp"
-#include "actors/bots/query_rules.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/queries/query_rules.hpp"
 #include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"

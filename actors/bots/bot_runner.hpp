@@ -4,10 +4,10 @@
 // point and started again it claims the bot anew and goes on from what the log says.
 
 #include "actors/bots/bot_core.hpp"
-#include "actors/bots/bot_settings.hpp"
-#include "actors/bots/executor.hpp"
-#include "actors/bots/http_fetcher.hpp"
-#include "actors/bots/remote_hosts.hpp"
+#include "actors/bots/hosting/bot_settings.hpp"
+#include "actors/bots/hosting/executor.hpp"
+#include "actors/bots/http/http_fetcher.hpp"
+#include "actors/bots/hosting/remote_hosts.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/actors.hpp"

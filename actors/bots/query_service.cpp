@@ -1,7 +1,7 @@
 #include "actors/bots/query_service.hpp"
 
 #include "actors/bots/bot_runner.hpp"
-#include "actors/bots/query_runner.hpp"
+#include "actors/bots/queries/query_runner.hpp"
 #include "actors/supervision/guard.hpp"
 
 #include <caf/actor_system.hpp>

@@ -3,7 +3,7 @@
 // up to two query_runners on demand, each with a thread and a host: one for clients, and one for turns and operators.
 // So a query that crashes or never ends delays no other bot, and that of a client delays no turn.
 
-#include "actors/bots/bot_services.hpp"
+#include "actors/bots/hosting/bot_services.hpp"
 
 namespace signet {
 

@@ -1,4 +1,4 @@
-// Of bot_state: its part in placement. On the leader it has remote_hosts, and elsewhere it is an executor.
+// The runner's part in placement. On the leader it has remote_hosts, and elsewhere it is an executor.
 #include "actors/bots/bot_runner.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/views/level.hpp"

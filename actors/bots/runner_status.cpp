@@ -1,4 +1,4 @@
-// Of bot_state: what it reports to the admin API.
+// What the runner reports to the admin API.
 #include "actors/bots/bot_runner.hpp"
 
 #include <numeric>

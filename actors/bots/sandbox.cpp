@@ -1,4 +1,4 @@
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 
 #include "actors/bots/sandbox/bot_user.hpp"
 #include "actors/bots/sandbox/call_filter.hpp"

@@ -1,8 +1,8 @@
 #include "actors/bots/stored_bot.hpp"
 
-#include "actors/bots/actor_turns.hpp"
-#include "actors/bots/delayed_tells.hpp"
-#include "actors/bots/mail_content.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/records/delayed_tells.hpp"
+#include "actors/bots/records/mail_content.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/delivery.hpp"
 #include "messages/util/hooks.hpp"

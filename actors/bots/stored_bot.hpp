@@ -1,7 +1,7 @@
 #pragma once
 // A bot as the views show it: bot_reads over the store, and requests for its program made of what stands there.
 
-#include "actors/bots/bot_ports.hpp"
+#include "actors/bots/scheduler/bot_ports.hpp"
 #include "storage/lmdb/environment.hpp"
 #include "storage/seals/stored_tree.hpp"
 #include "messages/entries/entry_reader.hpp"

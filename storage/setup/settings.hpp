@@ -116,8 +116,8 @@ struct node_settings {
   files_settings files;
   s3_settings s3;
   bool echo_bot = false;
-  std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/trusted_bots.hpp
-  bool unconfined_bots = false;           ///< see actors/bots/sandbox.hpp
+  std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/process/trusted_bots.hpp
+  bool unconfined_bots = false;           ///< see actors/bots/sandbox/sandbox.hpp
   std::string log_level = "info";
   std::string log_format = "text";
   std::int64_t threads = 0;             ///< pooled actors; 0: as many as cores, at least 2

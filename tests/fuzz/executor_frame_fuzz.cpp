@@ -1,7 +1,7 @@
 // Frames between the runners of a bot, each behind a byte with its length: what decodes has exactly one encoding, and
 // a session that has failed delivers nothing.
 
-#include "actors/bots/executor_session.hpp"
+#include "actors/bots/hosting/executor_session.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,7 +1,7 @@
 // What a bot's program writes: results, found by their id, and manifests; and requests, as programs read them. The first
 // byte chooses which; what is accepted keeps the limits and comes back the same. A result goes on to the judge, and what
 // becomes of it is an entry that can be read: a bot must never stop its node.
-#include "actors/bots/turn_judge.hpp"
+#include "actors/bots/scheduler/turn_judge.hpp"
 #include "signet/turn_json.hpp"
 #include "messages/entries/entry_reader.hpp"
 

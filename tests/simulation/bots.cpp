@@ -1,6 +1,6 @@
 #include "tests/simulation/bots.hpp"
 
-#include "actors/bots/query_rules.hpp"
+#include "actors/bots/queries/query_rules.hpp"
 #include "tests/simulation/workload.hpp"
 
 namespace signet::simulation {
@@ -17,7 +17,7 @@ bot_rules quick_rules(const world& in) {
   out.retry = {milliseconds{10}, milliseconds{200}, milliseconds{5}};
   out.in_doubt = {milliseconds{20}, milliseconds{200}, milliseconds{10}};
   out.host_start = {milliseconds{10}, milliseconds{200}, milliseconds{5}};
-  out.wary_rest_ms = out.ward_rest_ms = 20;
+  out.wary_rest_ms = out.extra_host_restart_ms = 20;
   out.check_ms = 300;
   if (chance how{in.seed(), 72}; how.percent(40)) {
     out.conversations_max = how.between(1, 3);

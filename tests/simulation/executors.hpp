@@ -5,7 +5,7 @@
 // paused, and a few are lost. The runner is told that a host is lost when its node falls silent or its link ends. The
 // host does not know that, so its results still arrive, often while another host runs a later turn of the same actor.
 
-#include "actors/bots/bot_ports.hpp"
+#include "actors/bots/scheduler/bot_ports.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace signet::simulation {

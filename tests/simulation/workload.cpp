@@ -1,6 +1,6 @@
 #include "tests/simulation/workload.hpp"
 
-#include "actors/bots/query_rules.hpp"
+#include "actors/bots/queries/query_rules.hpp"
 #include "invocation_rules.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"

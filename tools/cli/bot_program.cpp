@@ -1,6 +1,6 @@
 #include "tools/cli/bot_program.hpp"
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/bots/sandbox/limits.hpp"
 #include "actors/bots/sandbox/unpacked_program.hpp"
 #include "json_fields.hpp"

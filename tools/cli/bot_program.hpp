@@ -17,7 +17,7 @@ struct finished_command {
   std::string limit{};  ///< for a bot's program: the limit of the sandbox that its standard error points to, if any
 };
 /// Runs a command with the rights of the caller; its errors go to `errors` or our standard error. `arguments[0]`: a path, or a name to be
-/// looked up in PATH. `program`: a descriptor for the sandbox (actors/bots/sandbox.hpp), or -1. `input`: a descriptor to read from,
+/// looked up in PATH. `program`: a descriptor for the sandbox (actors/bots/sandbox/sandbox.hpp), or -1. `input`: a descriptor to read from,
 /// or -1: nothing. Errors: not_found, io; unknown_outcome: it took longer than `seconds` and was ended.
 result<finished_command> run_command(const std::vector<std::string>& arguments, unsigned seconds, int program = -1, int input = -1, int errors = -1);
 

@@ -1,6 +1,6 @@
 // signet bot run: for those who write a bot.
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/admin/admin_server.hpp"
 #include "tools/cli/bot_commands.hpp"
 #include "tools/cli/bot_directory.hpp"

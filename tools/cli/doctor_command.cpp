@@ -1,6 +1,6 @@
 // signet doctor
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
 #include "tools/cli/bot_program.hpp"

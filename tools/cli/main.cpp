@@ -1,4 +1,4 @@
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "tools/cli/run.hpp"
 

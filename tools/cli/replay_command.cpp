@@ -1,11 +1,11 @@
 // signet replay, signet capture: a bot's conversation from the log, run again or kept as a test.
 
-#include "actors/bots/bot_settings.hpp"
+#include "actors/bots/hosting/bot_settings.hpp"
 #include "actors/bots/history.hpp"
-#include "actors/bots/host.hpp"
+#include "actors/bots/process/host.hpp"
 #include "actors/bots/sandbox/program_archive.hpp"
-#include "actors/bots/sandbox.hpp"
-#include "actors/bots/turn_judge.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
+#include "actors/bots/scheduler/turn_judge.hpp"
 #include "signet/bot.hpp"
 #include "signet/difference.hpp"
 #include "signet/turn_json.hpp"

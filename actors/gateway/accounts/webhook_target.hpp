@@ -2,7 +2,7 @@
 // The addresses to which a webhook may connect. A name could be made to point into the gateway's own network, so a
 // private address must be written in the URL or granted explicitly.
 
-#include "actors/bots/http_grants.hpp"
+#include "actors/bots/http/http_grants.hpp"
 #include "actors/gateway/accounts/settings.hpp"
 
 namespace signet::gateway {

@@ -1,5 +1,5 @@
 // The brake on a real process that never ends.
-#include "actors/bots/cpu_brake.hpp"
+#include "actors/bots/process/cpu_brake.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <csignal>

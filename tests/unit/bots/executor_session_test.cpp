@@ -1,4 +1,4 @@
-#include "actors/bots/executor_session.hpp"
+#include "actors/bots/hosting/executor_session.hpp"
 #include "actors/links/account.hpp"
 #include "actors/links/frame.hpp"
 #include "signet/turn_json.hpp"

@@ -1,4 +1,4 @@
-#include "actors/bots/fair_queue.hpp"
+#include "actors/bots/http/fair_queue.hpp"
 
 #include <boost/test/unit_test.hpp>
 

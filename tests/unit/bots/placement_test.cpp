@@ -1,5 +1,5 @@
 // On which node a turn runs, and what becomes of it when that node is lost, slow, stale or stopping.
-#include "actors/bots/rendezvous.hpp"
+#include "actors/bots/dispatch/rendezvous.hpp"
 #include "tests/unit/bots/stage.hpp"
 
 #include <boost/test/unit_test.hpp>

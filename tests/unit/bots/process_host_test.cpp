@@ -1,6 +1,6 @@
 // What a node makes of processes that misbehave: the launcher is a script here, and no sandbox.
-#include "actors/bots/host.hpp"
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/process/host.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <atomic>

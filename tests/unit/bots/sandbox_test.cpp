@@ -1,6 +1,6 @@
+#include "actors/bots/process/start_timer.hpp"
 #include "actors/bots/sandbox/bot_user.hpp"
 #include "actors/bots/sandbox/limits.hpp"
-#include "actors/bots/start_timer.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <set>

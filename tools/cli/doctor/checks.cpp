@@ -1,6 +1,6 @@
 #include "tools/cli/doctor/checks.hpp"
 
-#include "actors/bots/sandbox.hpp"
+#include "actors/bots/sandbox/sandbox.hpp"
 #include "storage/replica/disk_reserve.hpp"
 #include "storage/setup/settings_advice.hpp"
 

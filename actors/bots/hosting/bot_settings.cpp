@@ -1,0 +1,54 @@
+#include "actors/bots/hosting/bot_settings.hpp"
+
+#include <sstream>
+
+namespace signet {
+namespace {
+
+/// Without the white space around it.
+void add_if_distinctive(std::string_view text, auto& to) {
+  constexpr std::string_view space = " \t\r\n";
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(space)));
+  text = text.substr(0, text.find_last_not_of(space) + 1);
+  if (text.size() >= secret_bytes_min)
+    to.emplace(text);
+}
+
+void hide_all(const auto& secrets, std::string& text) {
+  for (const auto& secret : secrets)
+    for (auto at = text.find(secret); at != std::string::npos; at = text.find(secret, at + secret_shown.size()))
+      text.replace(at, secret.size(), secret_shown);
+}
+
+} // namespace
+
+void bot_settings::take(const std::vector<bot_setting>& changes, const data_key* key) {
+  for (const auto& each : changes) {
+    const bool is_secret = each.what == bot_setting::kind::secret;
+    if (each.what == bot_setting::kind::none) {
+      values.erase(each.name);
+    } else if (each.name.starts_with(host_grant)) {
+      grants.hosts.insert(each.name.substr(host_grant.size()));
+    } else if (each.name.starts_with(address_grant)) {
+      grants.addresses.insert(each.name.substr(address_grant.size()));
+    } else if (!is_secret || key == nullptr) {
+      values[each.name] = is_secret ? secret_shown : as_text(each.value);
+    } else if (const auto opened = key->decrypt(as_bytes(each.name), each.value)) {
+      const auto& secret = values[each.name] = as_text(opened->view());
+      hidden_.insert(secret);
+      add_if_distinctive(secret, hidden_);
+      std::istringstream lines{secret};
+      for (std::string line; std::getline(lines, line);)
+        add_if_distinctive(line, hidden_lines_);
+    }
+  }
+}
+
+void bot_settings::hide_secrets(std::string& text) const { hide_all(hidden_, text); }
+
+void bot_settings::hide_parts_of_secrets(std::string& text) const {
+  hide_all(hidden_, text);
+  hide_all(hidden_lines_, text);
+}
+
+} // namespace signet

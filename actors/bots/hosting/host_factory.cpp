@@ -1,0 +1,68 @@
+#include "actors/bots/hosting/host_factory.hpp"
+
+#include "actors/bots/sandbox/sandbox.hpp"
+#include "actors/files/bot_access.hpp"
+#include "messages/util/fnv1a.hpp"
+#include "signet/turn_json.hpp"
+#include "storage/views/read.hpp"
+
+#include <spdlog/spdlog.h>
+#include <system_error>
+#include <unistd.h>
+
+namespace signet {
+
+std::uint64_t hash_of_variables(std::string_view bot) {
+  const auto prefix = variables_of(bot);
+  std::uint64_t out = 0;
+  for (char** each = environ; *each != nullptr; ++each)
+    if (const std::string_view variable{*each}; variable.starts_with(prefix))
+      out += fnv1a(variable); // their order does not matter
+  return out;
+}
+
+void local_host::run(bots::turn_request request, std::chrono::milliseconds cpu_max) {
+  if (!files_.empty() && request.contract >= bots::contract_of_actors)
+    request.config.emplace(bots::files_setting, files_);
+  host_->run(std::move(request), cpu_max);
+}
+
+result<local_host> host_factory::start(log_index release, bool braked, host_listener listener) {
+  auto started = try_start(release, braked, std::move(listener));
+  if (!started && started.error().code != ec::not_found) // a follower may be a moment behind
+    spdlog::warn("bot_not_started bot={} reason=\"{}\"", name_, started.error().context);
+  return started;
+}
+
+result<local_host> host_factory::try_start(log_index index, bool braked, host_listener listener) {
+  const auto release = storage::find_release(services_.store->read(), bot_, index);
+  if (!release)
+    return fail(ec::not_found, "its release is not in the log");
+  const auto files =
+      services_.files ? make_lending_directory(services_.files->lent_in, name_).value_or("").string() : "";
+  if (release->program.is_zero()) {
+    const auto program = services_.trusted->find(name_);
+    if (program == services_.trusted->end())
+      return fail(ec::configuration, "it is a trusted bot, but this node has not loaded its module; list it in "
+                                     "node.trusted_bots on every node");
+    return local_host{start_trusted_host(program->second, std::move(listener)), files};
+  }
+  if (program_ != release->program) {
+    const auto file = storage::read_program(services_.store->read(), release->program);
+    if (!file)
+      return fail(ec::not_found, "its program is not in the log");
+    auto held = hold_program(name_, *file);
+    if (!held)
+      return fail(ec::io, "there is no memory for its program: " + std::generic_category().message(errno));
+    program_file_ = std::make_shared<const descriptor>(std::move(held));
+    program_ = release->program;
+  }
+  spdlog::info("bot_host_started bot={} release={} program={}", name_, to_string(index), release->program.hex());
+  host_program program{name_, bots::read_manifest(release->manifest), program_file_, services_.launcher, {}, braked,
+                       files};
+  program.memory_only = services_.is_encrypted;
+  return local_host{start_process_host(std::move(program), std::move(listener)),
+                    files.empty() ? "" : sandbox_files_path};
+}
+
+} // namespace signet

@@ -1,0 +1,74 @@
+#include "actors/bots/records/delayed_tells.hpp"
+
+#include "actors/bots/records/mail_content.hpp"
+
+namespace signet {
+namespace {
+
+constexpr std::size_t sender_digits = 24;
+static_assert(delayed_tell_timer.size() + sender_digits + 2 * path_id_bytes == deadline_timer.size());
+static_assert(bots::mail_bytes_max + bots::message_type_bytes_max + 2 * bots::key_bytes_max + 256 <
+              actor_content_bytes_max);
+
+parked_tell decode_parked(bytes_view raw) {
+  storage::reader in{raw};
+  parked_tell out;
+  auto& mail = out.mail;
+  mail.id = read_origin(in).id;
+  out.place = read_place(in);
+  mail.bot = storage::text_field(in);
+  mail.actor = storage::text_field(in);
+  mail.about = in.as<permalink>();
+  mail.personal = in.flag();
+  mail.reply_to = in.as<link>();
+  mail.type = storage::text_field(in);
+  mail.body = to_bytes(in.rest());
+  return out;
+}
+
+} // namespace
+
+std::string sender_id(const bots::actor_mail& mail) {
+  return extend_path("sender", mail.bot + "/" + mail.actor).substr(0, sender_digits);
+}
+
+void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn) {
+  auto raw = encode_origin({arrival, mail.id});
+  append_place(raw, turn.cause.mail);
+  storage::append_field(raw, as_bytes(mail.bot));
+  storage::append_field(raw, as_bytes(mail.actor));
+  append(raw, mail.about.view());
+  raw.push_back(mail.personal ? 1 : 0);
+  append(raw, mail.reply_to.view());
+  storage::append_field(raw, as_bytes(mail.type));
+  append(raw, mail.body);
+  // Timers that are due together run in the order of their names, so the place keeps the tells of a sender in order.
+  bytes place;
+  append_place(place, turn.cause.mail);
+  place.resize(path_id_bytes);
+  const auto name = std::string{delayed_tell_timer} + sender_id(mail) + to_hex(place);
+  turn.timers.push_back({name, mail.due, {}});
+  turn.rows.push_back(
+      {timer_origin_key(name, mail.due), mail.personal ? mail.about : permalink{}, {false, std::move(raw)}});
+}
+
+parked_tell find_parked_tell(std::string_view timer, const row_scan& rows) {
+  const auto raw = find_row(timer_origin_key(timer, {}), rows);
+  return raw ? decode_parked(*raw) : parked_tell{};
+}
+
+std::vector<std::string> find_parked_tells(std::string_view sender, const mail_place& place, std::size_t max,
+                                           const row_scan& rows) {
+  std::vector<std::string> out;
+  const auto prefix = std::string{delayed_tell_rows}.append(sender);
+  rows(prefix, [&](const bot_row_change& row) {
+    if (!row.key.starts_with(prefix))
+      return false;
+    if (decode_parked(row.value.data).place < place)
+      out.push_back(std::string{delayed_tell_timer} + row.key.substr(delayed_tell_rows.size()));
+    return out.size() < max;
+  });
+  return out;
+}
+
+} // namespace signet

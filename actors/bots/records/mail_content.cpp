@@ -1,0 +1,64 @@
+#include "actors/bots/records/mail_content.hpp"
+
+#include "storage/tables/row_reader.hpp"
+
+namespace signet {
+namespace {
+
+constexpr std::uint8_t impersonal_flag = 1, retry_flag = 2, bounce_flag = 4, due_flag = 8, cancel_flag = 16,
+                       link_flag = 32;
+
+} // namespace
+
+bytes encode_mail(const mail_content& what) {
+  bytes out;
+  out.reserve(64 + what.type.size() + what.body.size());
+  if (!what.id.empty()) {
+    out.push_back(0);
+    out.push_back(static_cast<std::uint8_t>((what.personal ? 0 : impersonal_flag) |
+                                            (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0) |
+                                            (value(what.due) != 0 ? due_flag : 0) | (what.cancels ? cancel_flag : 0) |
+                                            (what.reply_to.is_zero() ? 0 : link_flag)));
+    append(out, from_hex(what.id).value());
+    if (!what.personal)
+      append(out, what.person.view());
+    if (what.bounced)
+      for (const auto* text : {&what.bounced->bot, &what.bounced->actor, &what.bounced->sentence})
+        storage::append_field(out, as_bytes(*text));
+    if (value(what.due) != 0)
+      append_u64(out, value(what.due));
+    if (!what.reply_to.is_zero())
+      append(out, what.reply_to.view());
+  }
+  append(out, as_bytes(what.type));
+  out.push_back(0);
+  append(out, what.body);
+  return out;
+}
+
+mail_content decode_mail(bytes_view raw) {
+  mail_content out;
+  storage::reader in{raw};
+  if (!raw.empty() && raw.front() == 0) {
+    const auto flags = in.u16();
+    out.id = to_hex(in.raw(path_id_bytes));
+    out.personal = (flags & impersonal_flag) == 0;
+    out.follows_retry = (flags & retry_flag) != 0;
+    if (!out.personal)
+      out.person = in.as<permalink>();
+    if ((flags & bounce_flag) != 0)
+      out.bounced = {storage::text_field(in), storage::text_field(in), storage::text_field(in)};
+    if ((flags & due_flag) != 0)
+      out.due = in.as<wall_ms>();
+    out.cancels = (flags & cancel_flag) != 0;
+    if ((flags & link_flag) != 0)
+      out.reply_to = in.as<link>();
+  }
+  const auto plain = as_text(in.rest());
+  const auto end = plain.find('\0');
+  out.type = plain.substr(0, end);
+  out.body = to_bytes(as_bytes(plain.substr(end + 1)));
+  return out;
+}
+
+} // namespace signet

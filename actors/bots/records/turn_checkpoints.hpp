@@ -1,0 +1,46 @@
+#pragma once
+// What the log holds of a turn that has not ended.
+//
+// A turn acts outside of Signet only when a checkpoint holds its cause, time and seed and every result that it has
+// seen. A later run therefore takes the same path, and repeats only the effect or request that was in progress.
+
+#include "actors/bots/records/journal.hpp"
+
+#include <map>
+
+namespace signet {
+
+class turn_checkpoints {
+public:
+  /// `owner`: see storage::checkpoint_owner. The rows are erased with the person `about`.
+  turn_checkpoints(std::uint64_t owner, const permalink& about) : owner_{owner}, about_{about} {}
+
+  /// Gives the turn the time, seed and results of its earlier attempts. It is set aside if its dead-letter handler has
+  /// begun to act.
+  void restore(bot_turn& turn, const row_scan& rows);
+  std::uint64_t owner() const { return owner_; }
+  /// Whether the time of the turn is fixed, and so may be long past.
+  bool has_fixed_time() const { return has_fixed_time_; }
+  /// Whether the checkpoints so far allow the turn to start an effect or a request.
+  bool cover(const bot_turn& turn) const;
+  bool lack_external_results(const bot_turn& turn) const;
+  /// The rows of the next checkpoint, with those of `results` that no earlier one holds.
+  std::vector<bot_row_change> next_rows(const bot_turn& turn, std::span<const bot_outside_call> results);
+  /// Prepares an attempt that has ended for the log: results of effects and requests are stored only in rows, where an
+  /// erasure finds them.
+  void move_results_to_rows(bot_turn& turn);
+
+private:
+  bool is_missing(const bot_outside_call& result) const;
+
+  std::uint64_t owner_;
+  permalink about_;
+  std::uint32_t rows_ = 0; ///< of this turn, without those from before it became a dead letter
+  bool has_fixed_time_ = false, is_given_up_ = false;
+  std::map<std::string, bytes> recorded_;
+};
+
+/// Adds results, and replaces those of the same name.
+void merge_results(std::vector<bot_outside_call>& into, std::vector<bot_outside_call> newer);
+
+} // namespace signet

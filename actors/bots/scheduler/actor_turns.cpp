@@ -1,0 +1,392 @@
+#include "actors/bots/scheduler/actor_turns.hpp"
+
+#include "actor_rules.hpp"
+#include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/turn_inputs.hpp"
+#include "actors/bots/scheduler/turn_judge.hpp"
+#include "invocation_rules.hpp"
+#include "schedule.hpp"
+#include "storage/retention/erasure.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
+#include "storage/views/read.hpp"
+
+#include <charconv>
+
+namespace signet {
+namespace {
+
+static_assert(static_cast<int>(mail_head::kind::refusal) == static_cast<int>(bots::mail_kind::refusal));
+static_assert(bots::key_bytes_max < actor_text_bytes_max && bots::row_bytes_max <= actor_content_bytes_max &&
+              bots::mail_bytes_max + bots::message_type_bytes_max < actor_content_bytes_max);
+
+constexpr std::string_view upgrade_error =
+    "cancellations, delayed tells and recurring timers need release 0.3.0 on every node; finish the upgrade";
+
+/// The callees of `who` whose answers have yet to be sent. What is in memory is ahead of the store.
+std::vector<bots::actor_address> waits_for(scheduler_context& context, conversation_queue& queue,
+                                           const bots::actor_address& who) {
+  const auto& own = context.standing;
+  const auto bot = who.bot == own.row.name ? own.id : context.reads.bot_named(who.bot).value_or(bot_standing{}).id;
+  const auto id = id_of_actor(who.actor);
+  const auto* known = bot == own.id ? queue.find(id) : nullptr;
+  const auto party = known ? known->party : context.reads.party(bot, id);
+  if (!party.calling || (bot != own.id && party.answered))
+    return {};
+  auto callees = bots::read_callees(*party.calling, who.bot);
+  const auto answered_by = [&](const std::string& of_bot, const permalink& actor) {
+    std::erase_if(callees, [&](const bots::actor_address& callee) {
+      return callee.bot == of_bot && id_of_actor(callee.actor) == actor;
+    });
+  };
+  if (bot == own.id)
+    for (const auto& place : context.reads.mailbox(id, known ? known->cursors.answer_done : mail_place{.answers = true},
+                                                   bots::turn_waits_max)) {
+      const auto content =
+          context.reads.content_of(id, {.what = bot_cause::kind::mail, .timer = {}, .seal = {}, .mail = place}, false);
+      if (const auto& answer = std::get<bots::actor_mail>(content.what); !answer.cancels)
+        answered_by(answer.bot.empty() ? who.bot : answer.bot, id_of_actor(answer.actor));
+    }
+  for (const auto& each : queue.ended())
+    for (const auto& mail : each.turn.mail) {
+      if (!mail.head.answers() || mail.bot != bot || mail.actor != who.actor)
+        continue;
+      if (const auto content = decode_mail(mail.content); content.bounced)
+        answered_by(content.bounced->bot.empty() ? who.bot : content.bounced->bot, id_of_actor(content.bounced->actor));
+      else if (!content.cancels)
+        answered_by(own.row.name, each.turn.user);
+    }
+  return callees;
+}
+
+/// `of_bot`, `actor`: who is at the other end.
+bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink& bot, const permalink& of_bot,
+                                  std::string actor, const mail_head& head, mail_content& content) {
+  return {.kind = static_cast<bots::mail_kind>(head.what),
+          .bot = content.bounced ? content.bounced->bot
+                 : of_bot == bot ? ""
+                                 : storage::find_bot(txn, of_bot).value_or(storage::bot_row{}).name,
+          .actor = content.bounced ? content.bounced->actor : std::move(actor),
+          .call = head.call,
+          .deadline = head.deadline,
+          .about = content.personal ? head.about : content.person,
+          .type = std::move(content.type),
+          .body = std::move(content.body),
+          .personal = content.personal,
+          .due = content.due,
+          .cancels = content.cancels,
+          .reply_to = content.reply_to};
+}
+
+/// See delay_row.
+std::uint64_t delay_of(const scheduler_context& context, const turn_in_progress& of, const bots::turn_result& result) {
+  if (result.journal && result.journal->continues)
+    return of.inputs->journal.delay_ms;
+  return of.has_fixed_time() && !of.is_given_up() ? value(std::max(context.now.wall, of.turn.now)) - value(of.turn.now)
+                                                  : 0;
+}
+
+/// Puts what a result brings about into its turn.
+class result_writer {
+public:
+  result_writer(scheduler_context& context, conversation_queue& queue, const turn_in_progress& of,
+                const bots::turn_result& result, bot_turn& turn)
+      : context_{context}, queue_{queue}, where_{*queue.find(turn.user)}, of_{of}, inputs_{*of.inputs}, result_{result},
+        turn_{turn}, delay_ms_{delay_of(context, of, result)} {}
+
+  /// Why the turn has failed; nothing: it has not.
+  std::optional<std::string> add_mail() {
+    for (const auto& mail : result_.mail) {
+      if (!context_.has_journals && (mail.cancels || value(mail.due) != 0))
+        return std::string{upgrade_error};
+      const auto other = mail.bot.empty() ? std::nullopt : context_.reads.bot_named(mail.bot);
+      const auto* to = mail.bot.empty() ? &context_.standing : other ? &*other : nullptr;
+      if (to == nullptr && mail.answers() && !(mail.cancels && mail.call == 0)) // its bot was removed
+        continue;
+      if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
+        return wrong;
+      auto& out = turn_.mail.emplace_back(
+          bot_mail{to->id,
+                   mail.actor,
+                   {static_cast<mail_head::kind>(mail.kind), mail.call, delayed(mail.deadline), about(mail.about)},
+                   {}});
+      mail_content content{mail.type, mail.body};
+      if (context_.has_journals)
+        complete(mail, out.head, content);
+      if (auto cycle = mail.kind == bots::mail_kind::call ? find_cycle(mail) : std::nullopt) {
+        if (!context_.has_journals)
+          return cycle;
+        bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
+      }
+      out.content = encode_mail(content);
+    }
+    return std::nullopt;
+  }
+
+  /// Why the turn has failed; nothing: it has not.
+  std::optional<std::string> add_timers() {
+    for (const auto& timer : result_.timers) {
+      if (timer.repeat && !context_.has_journals)
+        return std::string{upgrade_error};
+      try {
+        const auto due =
+            timer.repeat ? bots::next_run(*timer.repeat, turn_.now, turn_.now) : timer.due.value_or(wall_ms{});
+        turn_.timers.push_back(
+            {timer.name, is_deadline_without_journal(timer.name) ? delayed(due) : due, timer.payload});
+      } catch (const std::invalid_argument& why) {
+        return why.what();
+      }
+    }
+    std::set<std::string_view> set_later;
+    for (auto at = turn_.timers.size(); context_.has_journals && at-- > 0;)
+      if (const auto& timer = turn_.timers[at];
+          set_later.insert(timer.name).second && value(timer.due) != 0 && !is_deadline_without_journal(timer.name))
+        turn_.rows
+            .emplace_back(timer_origin_row(
+                timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name), result_.timers[at].repeat}))
+            .about = about({});
+    return std::nullopt;
+  }
+
+  void add_rows() {
+    for (const auto& row : result_.rows)
+      turn_.rows.push_back({row.key, about(row.about), {row.value.json, row.value.data}});
+  }
+
+  std::optional<std::string> add_journal() {
+    using enum bots::journal_update::kind;
+    const bool ends_wait = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
+    if (ends_wait && interrupts_wait(turn_.cause) && turn_.cause.letter == 0)
+      turn_.timers.insert(turn_.timers.begin(), {std::string{deadline_timer}, {}, {}});
+    const auto update = result_.journal ? result_.journal->what : keep;
+    const auto& waiting = where_.party.work.suspended;
+    const bool is_asking = waiting && !waiting->calls;
+    const bool ends = ends_wait || (update == end && is_asking);
+    const bool has_own_journal = inputs_.retried && inputs_.retried->steps > 0;
+    if (is_asking && (update == suspend || (ends && !has_own_journal)))
+      turn_.timers.push_back({std::string{ask_timer}, {}, {}});
+    if (update == suspend)
+      return add_step();
+    if (delay_ms_ > 0 && of_.checkpoints && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
+      turn_.rows.push_back(delay_row(checkpoint_prefix(of_.checkpoints->owner()), {}, delay_ms_));
+    if (ends)
+      turn_.marks.journal = journal_change::ends;
+    return std::nullopt;
+  }
+
+private:
+  permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
+
+  wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
+
+  bool is_deadline_without_journal(std::string_view timer) const {
+    return timer == legacy_deadline_timer && !result_.journal && storage::makes_call(turn_);
+  }
+
+  const std::string& path() {
+    if (path_.empty())
+      path_ = path_of(context_.standing.id, turn_, inputs_.content.what, inputs_.content.timer_id) +
+              (of_.is_given_up() ? " given up" : "");
+    return path_;
+  }
+
+  void complete(const bots::actor_mail& mail, mail_head& head, mail_content& content) {
+    const auto name = mail.cancels     ? std::string{"cancel"}
+                      : mail.answers() ? std::string{"answer"}
+                                       : mail.bot + "/" + mail.actor + "\n" + mail.type;
+    content.id = extend_path(path(), name + "\n" + std::to_string(sent_[name]++));
+    content.due = mail.due;
+    content.cancels = mail.cancels;
+    if (mail.cancels) { // no erasure may empty it, because it would then look like an answer
+      content.body.clear();
+      head.about = {};
+      return;
+    }
+    content.personal = mail.personal;
+    if (mail.personal)
+      content.reply_to = mail.reply_to;
+    else
+      content.person = std::exchange(head.about, {});
+    const auto& waiting = where_.party.work.suspended;
+    const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
+    const auto& origin = inputs_.journal.origin;
+    const bool was_cancelled =
+        turn_.marks.resumes && ((came != nullptr && came->cancels) || (origin && origin->was_cancelled));
+    content.follows_retry = turn_.cause.letter != 0 || (waiting && waiting->calls && waiting->retried) || was_cancelled;
+  }
+
+  std::optional<std::string> find_cycle(const bots::actor_mail& call) {
+    return bots::find_cycle({context_.standing.row.name, self()}, call, result_,
+                            [&](const bots::actor_address& who) { return waits_for(context_, queue_, who); });
+  }
+
+  void bounce(const bots::actor_mail& call, const std::string& sentence, bot_mail& out, mail_content& content) {
+    content.bounced = {call.bot, call.actor, sentence};
+    out.bot = context_.standing.id;
+    out.actor = self();
+    out.head.what = mail_head::kind::refusal;
+    context_.orders.emplace_back(tell_of_bot{"deadlock", self(), sentence});
+  }
+
+  std::string self() const { return name_as_actor(where_.party.actor, turn_.user); }
+
+  std::optional<std::string> add_step() {
+    const auto step = bots::make_step(context_.reads.request_for(order_for(context_, where_, of_)), result_);
+    const journal none;
+    const auto& before = turn_.marks.resumes ? inputs_.journal : none;
+    if (auto excess = bots::judge_journal_size(before.size_bytes + bots::size_of(step)))
+      return excess;
+    const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
+    const auto person =
+        !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
+    const auto id = turn_.marks.resumes ? inputs_.invocation->id : turn_.number;
+    if (came != nullptr && !came->answers())
+      turn_.rows.push_back(origin_row(id, {*came, inputs_.sent_at}));
+    else if (came != nullptr && came->cancels && before.origin) // no second cancellation interrupts the compensation
+      turn_.rows.push_back(origin_row(id, {before.origin->mail, before.origin->place, true}));
+    // The answers within a group leave its path as it is, so their number and order change no idempotency key.
+    const bool continues = result_.journal->continues;
+    add_step_rows(step,
+                  {id, continues ? before.last_number : turn_.number, before.steps.size(),
+                   continues ? before.path : path(), person, delay_ms_},
+                  turn_.rows);
+    if (const auto wait = bots::suspension_of(result_); wait.blocks)
+      turn_.timers.push_back({std::string{deadline_timer}, delayed(wait.deadline), to_bytes(as_bytes(wait.callees))});
+    else if (value(wait.deadline) != 0)
+      turn_.timers.push_back(
+          {std::string{ask_timer}, delayed(wait.deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
+    turn_.marks.journal = journal_change::suspends;
+    return std::nullopt;
+  }
+
+  scheduler_context& context_;
+  conversation_queue& queue_;
+  const loaded_conversation& where_;
+  const turn_in_progress& of_;
+  const turn_inputs& inputs_;
+  const bots::turn_result& result_;
+  bot_turn& turn_;
+  std::uint64_t delay_ms_;
+  std::string path_;
+  std::map<std::string, std::size_t> sent_; // by address and type
+};
+
+} // namespace
+
+bot_party read_party(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
+  using namespace storage;
+  bot_party out{find_actor_name(txn, bot, user),
+                txn.get(table::bots::ref, user.view()).has_value(),
+                {},
+                !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(),
+                read_open_work(txn, bot, user)};
+  const std::string timer{out.deadline()};
+  const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
+  if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
+    return out;
+  // A program may give a timer of its own the name of the legacy deadline.
+  if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
+      timer == deadline_timer || bots::names_callee(callee))
+    out.calling = callee;
+  return out;
+}
+
+bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, const bot_mail& mail) {
+  auto content = decode_mail(mail.content);
+  auto out = mail_for_program(txn, bot, mail.bot, mail.actor, mail.head, content);
+  if (content.bounced)
+    out.kind = bots::mail_kind::call;
+  return out;
+}
+
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail,
+                              mail_content content) {
+  const auto from = name_as_actor(storage::find_actor_name(txn, mail.from_bot, mail.from), mail.from);
+  auto out = mail_for_program(txn, key.bot, mail.from_bot, from, mail.head, content);
+  out.id = content.id.empty() ? to_string(key.place.index) + "." + std::to_string(key.place.item) : content.id;
+  if (content.bounced) {
+    out.deadline = {};
+    out.type = "text";
+    out.body = to_bytes(as_bytes(content.bounced->sentence));
+  }
+  if (out.cancels && out.answers())
+    out.body = bots::cancellation().body;
+  return without_erased_person(txn, std::move(out));
+}
+
+bots::actor_mail without_erased_person(const storage::read_txn& txn, bots::actor_mail mail) {
+  if (!mail.personal && storage::is_erased(txn, mail.about))
+    mail.about = {};
+  return mail;
+}
+
+std::uint64_t number_in(bytes_view payload) {
+  std::uint64_t out = 0;
+  const auto text = as_text(payload);
+  std::from_chars(text.data(), text.data() + text.size(), out);
+  return out;
+}
+
+bots::table_row seen_row(bot_row_change row) {
+  return {std::move(row.key), row.about, {row.value.json, std::move(row.value.data)}};
+}
+
+bool has_acted_outside(const bot_turn& turn) {
+  return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name);
+}
+
+void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence,
+                   bot_turn& turn) {
+  const auto bot =
+      call.bot.empty() ? context.standing.id : context.reads.bot_named(call.bot).value_or(bot_standing{}).id;
+  if (!bot.is_zero())
+    turn.mail.push_back(
+        {bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(sentence))})});
+}
+
+std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
+                                     std::vector<bots::row_range>& into) {
+  bots::range_reader range{wanted, into};
+  rows(wanted.from, [&](bot_row_change row) {
+    return is_key_of_node(row.key) ? row.key < wanted.before : range.take(seen_row(std::move(row)));
+  });
+  return range.finish(into);
+}
+
+std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
+                                       const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
+  if (result.journal && !context.has_journals)
+    return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
+  turn.messages = static_cast<std::uint32_t>(result.messages.size());
+  for (std::uint32_t i = 0; i < turn.messages; ++i)
+    if (const auto& people = result.messages[i].audience; !people.empty())
+      turn.audiences.push_back({i, people});
+  for (const auto& range : of.rows)
+    turn.reads.push_back({range.from, range.before, static_cast<std::uint32_t>(range.rows.size())});
+  result_writer writer{context, queue, of, result, turn};
+  if (auto wrong = writer.add_mail())
+    return wrong;
+  if (auto wrong = writer.add_timers())
+    return wrong;
+  note_cancellation(context, queue, of.inputs->content.what, turn);
+  if (of.is_given_up()) {
+    turn.pause = result.rule.pause.value_or(turn.pause);
+  } else {
+    if (auto wrong =
+            bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
+      return wrong;
+    if (result.state)
+      turn.state = bot_memory{result.state->json, result.state->data};
+    turn.seals = result.seals;
+    writer.add_rows();
+    if (auto excess = writer.add_journal())
+      return excess;
+  }
+  if (!turn.has_more())
+    return std::nullopt;
+  if (!context.has_journals && context.reads.level() == level_first)
+    return "actors and tables need all nodes of the cluster at this release; finish the upgrade";
+  return judge_size(turn, result.messages);
+}
+
+} // namespace signet

@@ -1,0 +1,45 @@
+#pragma once
+// Mail and rows on their way between a program and the log.
+
+#include "actors/bots/records/mail_content.hpp"
+#include "actors/bots/scheduler/conversation_queue.hpp"
+#include "storage/tables/tables.hpp"
+
+namespace signet {
+
+bot_party read_party(const storage::read_txn& txn, const permalink& bot, const permalink& user);
+inline std::string name_as_actor(const std::string& actor, const permalink& user) {
+  return actor.empty() ? actor_of_user(user) : actor;
+}
+
+// As a program of `bot` sees them.
+bots::actor_mail arrived_mail(const storage::read_txn& txn, const storage::mail_key& key, const storage::mail_row& mail,
+                              mail_content content);
+bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, const bot_mail& mail);
+/// Impersonal mail loses a person who was erased.
+bots::actor_mail without_erased_person(const storage::read_txn& txn, bots::actor_mail mail);
+bots::table_row seen_row(bot_row_change row);
+
+/// The seed of a turn that the node has ended by itself. A replay skips such a turn.
+inline constexpr digest seed_without_handler{{1}};
+
+/// The outage of a turn that waits for the files of this node, or for its queries.
+inline constexpr std::string_view files_outage = "files", queries_outage = "queries";
+/// Whether an effect or a request of this turn has been answered.
+bool has_acted_outside(const bot_turn& turn);
+/// Adds to the turn of a rejected invocation the refusal for its caller.
+void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn);
+/// Of the payload of ask_timer or cancel_timer.
+std::uint64_t number_in(bytes_view payload);
+/// Whether this cause resumes a wait, although it is not the timer for the deadline. Its turn must remove that timer.
+inline bool interrupts_wait(const bot_cause& cause) { return cause.mail.answers || cause.timer == cancel_timer; }
+
+// These say why the turn has failed; nothing: it has not.
+/// Adds a range to those that the turn has read.
+std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
+                                     std::vector<bots::row_range>& into);
+/// Puts all that a result brings about into `turn`, but the bodies of its messages.
+std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
+                                       const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn);
+
+} // namespace signet

@@ -1,0 +1,28 @@
+#pragma once
+// An actor cancels work that it has sent to another one. The cancellation travels as a refusal, because answers
+// overtake the mail that waits behind a suspended handler.
+//
+// It resumes the suspended invocation, if the canceller has started that. If mail of the canceller may still be
+// waiting, its turn also writes a row, which makes the turns of that mail skip their handlers. A marker, which the
+// actor tells itself, arrives behind all of that mail. It removes the canceller's delayed tells, and then the row.
+
+#include "actors/bots/scheduler/conversation_queue.hpp"
+
+namespace signet {
+
+inline bool is_marker(const bots::actor_mail& mail) { return mail.cancels && mail.kind == bots::mail_kind::tell; }
+
+/// Whether `cancel`, which is at `place` in the log, applies to the invocation that `origin` has started.
+bool cancels(const bots::actor_mail& cancel, const mail_place& place, const invocation_origin& origin);
+/// Whether a tell or call that was sent at `place` has been cancelled since.
+bool was_cancelled(conversation_queue& queue, const permalink& user, const bots::actor_mail& mail,
+                   const mail_place& place);
+
+/// Adds the row and the marker to a turn that ends `cause`, if that is a cancellation and they are needed.
+void note_cancellation(scheduler_context& context, conversation_queue& queue, const bots::turn_cause& cause,
+                       bot_turn& turn);
+/// Adds to the turn of a marker what that removes.
+void finish_cancellation(scheduler_context& context, conversation_queue& queue, const bots::actor_mail& marker,
+                         bot_turn& turn);
+
+} // namespace signet

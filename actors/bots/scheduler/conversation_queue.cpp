@@ -1,0 +1,327 @@
+#include "actors/bots/scheduler/conversation_queue.hpp"
+
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/recurring_timers.hpp"
+#include "storage/views/bots.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace signet {
+namespace {
+
+bot_turn begin_record_of(const bot_turn& turn) {
+  bot_turn record;
+  record.user = turn.user;
+  record.number = turn.number;
+  record.attempt = turn.attempt;
+  record.cause = turn.cause;
+  record.release = turn.release;
+  record.now = turn.now;
+  record.seed = turn.seed;
+  record.what = bot_turn::outcome::failed;
+  record.marks = turn.marks;
+  record.marks.journal = journal_change::begins;
+  return record;
+}
+
+void count_durable_turn(const ended_turn& durable, bot_picture& counts) {
+  counts.messages += durable.messages.size();
+  for (const auto& mail : durable.turn.mail)
+    counts.calls += !mail.head.answers();
+  counts.turns += durable.turn.what == bot_turn::outcome::done;
+  counts.dead_letters += durable.turn.what == bot_turn::outcome::set_aside;
+}
+
+} // namespace
+
+void conversation_queue::step() {
+  while (const auto user = retries_.take_due())
+    if (auto* found = find(*user))
+      enqueue(*user, *found);
+  finder_.step();
+}
+
+void conversation_queue::forget() {
+  conversations_.clear();
+  ready_.clear();
+  isolated_ready_.clear();
+  unfinished_.clear();
+  isolated_unfinished_.clear();
+  awaiting_commit_.clear();
+  unwritten_.clear();
+  finder_.clear();
+  retries_.clear();
+}
+
+/// After a deployment or an order of the operator. Running turns finish and count, and the order applies to later ones.
+void conversation_queue::look_again(bool same_release) {
+  std::vector<permalink> isolated;
+  for (auto next = conversations_.begin(); next != conversations_.end();) {
+    const auto at = next++;
+    if (at->second.is_isolated() && same_release)
+      isolated.push_back(at->first);
+    if (at->second.state.is_running() || at->second.unwritten > 0)
+      at->second.ahead = context_.reads.conversation(at->first);
+    else
+      unload(at);
+  }
+  for (const auto& each : ended())
+    storage::move_on(conversations_.at(each.turn.user).ahead, each.turn);
+  for (auto& [user, each] : conversations_)
+    each.follow_orders(context_.reads.party(context_.standing.id, user).work);
+  finder_.search_all();
+  for (const auto& user : isolated) {
+    find_or_load(user).isolate();
+    update(user);
+  }
+}
+
+void conversation_queue::came_or_went(const permalink& user) {
+  if (!context_.standing.program.wants_presence || !context_.reads.presence(user))
+    return;
+  find_or_load(user).cursors.may_have_presence = true;
+  update(user);
+}
+
+loaded_conversation* conversation_queue::find(const permalink& user) {
+  const auto found = conversations_.find(user);
+  return found == conversations_.end() ? nullptr : &found->second;
+}
+
+loaded_conversation* conversation_queue::find_running(const permalink& user, std::uint64_t run) {
+  auto* found = find(user);
+  return found != nullptr && found->state.is_running(run) ? found : nullptr;
+}
+
+loaded_conversation& conversation_queue::load(const permalink& user) {
+  assert(!conversations_.contains(user));
+  auto& out = conversations_[user];
+  out.ahead = context_.reads.conversation(user);
+  out.cursors.message = out.ahead.handled;
+  out.party = context_.reads.party(context_.standing.id, user);
+  finder_.admit(user, out);
+  return out;
+}
+
+loaded_conversation& conversation_queue::find_or_load(const permalink& user) {
+  if (auto* known = find(user))
+    return *known;
+  auto& out = load(user);
+  if (out.ahead.attempts == 0)
+    return out;
+  // The store does not say why the turn has failed. It may have ended its process, unless it has had more attempts than
+  // the program allows, which only an outage explains.
+  if (out.ahead.attempts < context_.standing.program.attempts_max)
+    out.isolate();
+  else
+    out.retries.outages = out.ahead.attempts;
+  retries_.schedule(user, out, is_aborted(user, out));
+  return out;
+}
+
+/// Drops the turns of this user from the position `from` in ended(). No proposal may be open.
+loaded_conversation& conversation_queue::reload(const permalink& user, std::size_t from) {
+  unwritten_.remove(user, from);
+  awaiting_commit_.erase(user);
+  finder_.stop_counting(conversations_.at(user));
+  conversations_.erase(user);
+  auto& out = load(user);
+  for (const auto& each : ended())
+    if (each.turn.user == user)
+      out.follow_turn(context_, each.turn);
+  finder_.search_tasks();
+  return out;
+}
+
+void conversation_queue::unload(conversation_map::iterator at) {
+  assert(!at->second.state.is_running() && at->second.unwritten == 0);
+  finder_.stop_counting(at->second);
+  conversations_.erase(at);
+}
+
+void conversation_queue::add_task(const permalink& user, bot_cause cause) {
+  tasks_.insert_task(user, find_or_load(user), std::move(cause));
+  update(user);
+}
+
+void conversation_queue::enqueue(const permalink& user, loaded_conversation& what) {
+  tasks_.refill(user, what, finder_.recover_unread_tasks(what));
+  if (!what.may_run(context_))
+    return;
+  what.state.enqueue();
+  if (!what.is_isolated())
+    return ready_.push(user, kind_of(what.party.actor));
+  // A conversation that has not failed itself goes before those that have.
+  const auto has_failed = [this](const permalink& other) {
+    const auto* found = find(other);
+    return found != nullptr && found->ahead.attempts > 0;
+  };
+  isolated_ready_.insert(
+      what.ahead.attempts > 0 ? isolated_ready_.end() : std::ranges::find_if(isolated_ready_, has_failed), user);
+}
+
+void conversation_queue::update(const permalink& user) {
+  const auto found = conversations_.find(user);
+  if (found == conversations_.end())
+    return;
+  auto& what = found->second;
+  if (what.unwritten == 0)
+    what.memory.reset();
+  enqueue(user, what);
+  using storage::conversation_status;
+  const auto status = what.ahead.status;
+  const bool nothing_to_do = what.tasks.empty() || status == conversation_status::paused ||
+                             (!what.takes_answers(context_) && what.tasks.front().letter == 0);
+  if (what.state.is_queued() || what.state.is_running() || what.unwritten != 0)
+    return;
+  const bool is_blocked =
+      what.party.calling && !what.is_bound() && (nothing_to_do || !what.ends_call(what.tasks.front()));
+  if (is_blocked && what.timers.size() > context_.rules.tasks_read) // too many to read again after each call
+    return finder_.stop_counting(what);
+  if (is_blocked)
+    finder_.note_unread_tasks(user, what);
+  if (nothing_to_do || is_blocked)
+    unload(found);
+}
+
+const bot_cause& conversation_queue::choose_task(const permalink& user, loaded_conversation& what) {
+  assert(what.may_run(context_));
+  tasks_.order_tasks(user, what, finder_.has_unread_timers(kind_of(what.party.actor)));
+  return what.tasks.front();
+}
+
+bool conversation_queue::is_aborted(const permalink& user, const loaded_conversation& what) const {
+  return what.ahead.attempts > 0 && find_row(abort_key(what.ahead.turn + 1), rows_of(user));
+}
+
+void conversation_queue::start_run(turn_in_progress& what, loaded_conversation& where) {
+  what.id = next_id();
+  where.state.start_run(what.id);
+}
+
+void conversation_queue::run_again(turn_in_progress what) {
+  auto& where = conversations_.at(what.turn.user);
+  start_run(what, where);
+  const auto user = what.turn.user;
+  if (where.party.work.begun && where.unwritten > 0)
+    awaiting_commit_.insert_or_assign(user, std::move(what));
+  else
+    unfinished(where.is_isolated()).push_back(std::move(what));
+}
+
+void conversation_queue::add_checkpoint(turn_in_progress& what, std::span<const bot_outside_call> results) {
+  what.turn.marks.begun = true;
+  auto record = begin_record_of(what.turn);
+  if (what.checkpoints)
+    record.rows = what.checkpoints->next_rows(what.turn, results);
+  auto& where = conversations_.at(record.user);
+  where.state.start_run(what.id);
+  where.follow_turn(context_, unwritten_.push({std::move(record), {}}).turn);
+}
+
+void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> messages,
+                                  std::optional<turn_checkpoints> checkpoints) {
+  auto& where = conversations_.at(turn.user);
+  assert(!where.state.is_running() && !where.state.is_queued());
+  auto results = turn.outside;
+  if (auto final_checkpoints = checkpoints)
+    final_checkpoints->move_results_to_rows(turn);
+  if (context_.has_journals && turn.what != bot_turn::outcome::failed)
+    set_next_run(context_, *this, turn, checkpoints && checkpoints->has_fixed_time() ? context_.now.wall : turn.now);
+  const auto& added = unwritten_.push({.turn = std::move(turn),
+                                       .messages = std::move(messages),
+                                       .checkpoints = std::move(checkpoints),
+                                       .results = std::move(results)});
+  where.follow_turn(context_, added.turn);
+  loops_.observe(where, added);
+  enqueue(added.turn.user, where);
+}
+
+void conversation_queue::fail_turn(turn_in_progress what, std::string_view error, std::string_view trace,
+                                   const bots::failure_rule& rule) {
+  auto& turn = what.turn;
+  if (retries_.record_failure(conversations_.at(turn.user), what, error, trace, rule))
+    return run_again(std::move(what));
+  if (what.is_given_up() && turn.cause.mail.answers)
+    note_cancellation(context_, *this, context_.reads.content_of(turn.user, turn.cause, false).what, turn);
+  end_turn(std::move(turn), {}, std::move(what.checkpoints));
+}
+
+void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
+  turn.what = bot_turn::outcome::set_aside;
+  turn.error = error;
+  ++context_.counts.failures;
+  context_.orders.emplace_back(tell_of_bot{
+      "dead_letter", name_as_actor(conversations_.at(turn.user).party.actor, turn.user), turn.error, {}, turn.attempt});
+  end_turn(std::move(turn), {});
+}
+
+void conversation_queue::written(std::size_t count) {
+  std::vector<permalink> users;
+  for (; count > 0; --count) {
+    const auto durable = unwritten_.pop();
+    const auto& turn = durable.turn;
+    count_durable_turn(durable, context_.counts);
+    finder_.follow(turn);
+    auto& where = conversations_.at(turn.user);
+    assert(where.unwritten > 0);
+    where.cursors.may_have_presence = true;
+    if (--where.unwritten == 0)
+      if (auto waiting = awaiting_commit_.extract(turn.user))
+        unfinished(where.is_isolated()).push_back(std::move(waiting.mapped()));
+    if (turn.what == bot_turn::outcome::failed && !turn.is_begin_record())
+      retries_.schedule(turn.user, where, is_aborted(turn.user, where));
+    users.push_back(turn.user);
+  }
+  for (const auto& user : users)
+    update(user);
+}
+
+void conversation_queue::take_back(std::size_t at, const std::string& why) {
+  auto turn = ended()[at].turn;
+  auto checkpoints = ended()[at].checkpoints;
+  if (checkpoints)
+    turn.outside = ended()[at].results;
+  std::erase_if(turn.rows, [](const bot_row_change& row) { return is_checkpoint_key(row.key); });
+  reload(turn.user, at);
+  turn.messages = 0;
+  turn.audiences.clear();
+  if (turn.what == bot_turn::outcome::set_aside) // the mail and timers of its dead-letter handler still count
+    return end_turn(std::move(turn), {}, std::move(checkpoints));
+  turn.seals.clear();
+  turn.timers.clear();
+  turn.state.reset();
+  turn.mail.clear();
+  turn.rows.clear();
+  turn.reads.clear();
+  turn.marks.journal = journal_change::unchanged;
+  fail_turn({.turn = std::move(turn), .checkpoints = std::move(checkpoints)}, why);
+}
+
+bool conversation_queue::drop_turns_of_erased() {
+  std::set<permalink> erased;
+  for (const auto& each : ended())
+    if (const auto* known = find(each.turn.user);
+        known != nullptr && !known->is_erased && context_.reads.is_erased(each.turn.user))
+      erased.insert(each.turn.user);
+  for (const auto& user : erased) {
+    reload(user, 0).is_erased = true;
+    update(user);
+  }
+  return !erased.empty();
+}
+
+void conversation_queue::show(bot_picture& out) const {
+  out.conversations = conversations_.size();
+  out.unwritten = ended().size();
+  out.backing_off = retries_.size();
+  out.restless = loops_.find_looping();
+  for (const auto& [user, each] : conversations_)
+    if (const auto& service = each.retries.outage;
+        !service.empty() && (out.outages.size() < reported_outages_max || out.outages.contains(service)))
+      ++out.outages[service];
+}
+
+} // namespace signet

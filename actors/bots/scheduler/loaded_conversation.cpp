@@ -1,0 +1,101 @@
+#include "actors/bots/scheduler/loaded_conversation.hpp"
+
+#include "storage/views/bots.hpp"
+
+#include <algorithm>
+
+namespace signet {
+
+bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
+  return is_timer(cause) && std::ranges::count(turn.timers, cause.timer, &bot_timer::name) > 0;
+}
+
+bool loaded_conversation::ends_call(const bot_cause& cause) const {
+  return cause.letter == 0 &&
+         (cause.mail.answers || (party.calling && (cause.timer == party.deadline() || cause.timer == cancel_timer)));
+}
+
+/// The retry of one dead letter may wait for a call while another one has stopped the conversation.
+bool loaded_conversation::takes_answers(const scheduler_context& context) const {
+  using enum storage::conversation_status;
+  return ahead.status == running || (ahead.status == stopped && party.calling && context.has_journals);
+}
+
+bool loaded_conversation::may_run(const scheduler_context& context) const {
+  if (!state.may_start(context.now.steady) || tasks.empty() || context.standing.row.paused)
+    return false;
+  if (takes_answers(context))
+    return !party.calling || ahead.attempts > 0 || ends_call(tasks.front());
+  return ahead.status == storage::conversation_status::stopped && tasks.front().letter != 0;
+}
+
+void loaded_conversation::follow_turn(const scheduler_context& context, const bot_turn& turn) {
+  const bool was_stopped = ahead.letter != 0;
+  storage::move_on(ahead, turn);
+  follow_calls(context, turn);
+  if (!turn.is_begin_record())
+    isolation = std::min(isolation, isolation_level::isolated);
+  ++unwritten;
+  if (turn.what == bot_turn::outcome::failed)
+    return;
+  remove_tasks_of(turn);
+  cursors.presence_done = std::max(cursors.presence_done, turn.cause.change);
+  cursors.message = std::max(cursors.message, ahead.handled);
+  cursors.may_have_inputs = cursors.may_have_inputs || (was_stopped && ahead.letter == 0);
+  retries = {};
+  if (turn.state)
+    memory = turn.state;
+}
+
+void loaded_conversation::remove_tasks_of(const bot_turn& turn) {
+  if (const auto task = std::ranges::find(tasks, turn.cause); task != tasks.end()) {
+    tasks.erase(task);
+    if (is_timer(turn.cause))
+      timers.erase(turn.cause.timer);
+  }
+  std::size_t replaced = 0;
+  for (const auto& timer : turn.timers)
+    replaced += timers.erase(timer.name);
+  if (replaced > 0)
+    std::erase_if(tasks, [&](const bot_cause& each) { return changes_timer(turn, each); });
+  assert(timers.size() <= tasks.size());
+}
+
+void loaded_conversation::follow_calls(const scheduler_context& context, const bot_turn& turn) {
+  const auto& cause = turn.cause;
+  const bool is_end_of_call = ends_call(cause);
+  if (context.has_journals)
+    storage::follow_turn(party.work, turn, context.reads.invocation_of(turn.user, cause.letter));
+  if (turn.what == bot_turn::outcome::failed)
+    return;
+  if (is_end_of_call && cause.mail.answers) {
+    cursors.answer_done = cause.mail;
+    cursors.answer = std::max(cursors.answer, cause.mail);
+  } else if (is_end_of_call && cause.timer != cancel_timer) {
+    party.calling.reset();
+  } else if (cause.letter == 0) {
+    cursors.mail = std::max(cursors.mail, cause.mail);
+  }
+  for (const auto& timer : turn.timers) {
+    if (timer.name != deadline_timer && timer.name != legacy_deadline_timer)
+      continue;
+    if (value(timer.due) == 0)
+      party.calling.reset();
+    else if (timer.name == deadline_timer || storage::makes_call(turn))
+      party.calling = as_text(timer.payload);
+  }
+}
+
+void loaded_conversation::follow_orders(const storage::open_work& stored) {
+  auto& work = party.work;
+  if (work.suspended && stored.suspended && stored.suspended->id == work.suspended->id && stored.suspended->moved) {
+    work.suspended->release = stored.suspended->release;
+    work.suspended->moved = true;
+  }
+  if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
+    work.begun = stored.begun;
+  if (ahead.cause == bot_cause{}) // its dead letter was dropped
+    work.begun.reset();
+}
+
+} // namespace signet

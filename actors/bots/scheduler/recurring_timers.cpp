@@ -1,0 +1,48 @@
+#include "actors/bots/scheduler/recurring_timers.hpp"
+
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "schedule.hpp"
+
+#include <algorithm>
+
+namespace signet {
+namespace {
+
+/// When the rule cannot be evaluated here, the timer runs again after this time, so that the schedule does not end.
+constexpr std::uint64_t fallback_ms = 3'600'000;
+
+} // namespace
+
+void set_next_run(scheduler_context& context, conversation_queue& queue, bot_turn& turn, wall_ms after) {
+  const auto& cause = turn.cause;
+  if (!is_timer(cause) || is_timer_of_node(cause.timer) || changes_timer(turn, cause))
+    return;
+  const auto origin = find_timer_origin(cause.timer, cause.due, queue.rows_of(turn.user));
+  if (!origin || !origin->repeat)
+    return;
+  const auto& actor = queue.find(turn.user)->party.actor;
+  const auto now = std::max(after, cause.due);
+  auto due = wall_ms{value(now) + fallback_ms};
+  try {
+    due = bots::next_run(*origin->repeat, cause.due, now);
+  } catch (const std::invalid_argument& why) { // this node lacks a time zone that an earlier leader had
+    context.orders.emplace_back(
+        tell_of_bot{"schedule_failed", name_as_actor(actor, turn.user),
+                    "the timer \"" + cause.timer + "\" runs again in an hour, because " + why.what()});
+  }
+  auto content = context.reads.content_of(turn.user, cause, false);
+  const auto& timer = turn.timers.emplace_back(
+      bot_timer{cause.timer, due, std::move(std::get<bots::timer_fired>(content.what).payload)});
+  turn.rows.emplace_back(timer_origin_row(timer, {after, origin->id, origin->repeat, true})).about =
+      actor.empty() ? turn.user : permalink{};
+}
+
+bool is_next_run(const bot_turn& turn, const bot_timer& timer) {
+  const auto row = std::ranges::find(turn.rows, timer_origin_key(timer.name, timer.due), &bot_row_change::key);
+  if (row == turn.rows.end())
+    return false;
+  storage::reader in{row->value.data};
+  return read_origin(in).is_next_run;
+}
+
+} // namespace signet

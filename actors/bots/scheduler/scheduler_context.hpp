@@ -1,0 +1,96 @@
+#pragma once
+// What the parts of a bot's core share.
+
+#include "actors/bots/scheduler/bot_ports.hpp"
+#include "actors/supervision/backoff.hpp"
+
+namespace signet {
+
+struct bot_rules {
+  supervision::backoff_rule retry{std::chrono::milliseconds{200}, std::chrono::milliseconds{60'000},
+                                  std::chrono::milliseconds{200}};
+  supervision::backoff_rule in_doubt{std::chrono::milliseconds{50}, std::chrono::milliseconds{5'000},
+                                     std::chrono::milliseconds{20}};
+  supervision::backoff_rule host_start{std::chrono::milliseconds{100}, std::chrono::milliseconds{60'000},
+                                       std::chrono::milliseconds{20}};
+  std::size_t conversations_max = 20'000;      ///< of one kind in memory; the others wait in the store
+  std::size_t tasks_read = 64;                 ///< of one conversation at once
+  std::size_t unwritten_max = 1'024;           ///< no turn starts while so many have ended and are not durable
+  std::size_t unwritten_bytes_max = 8U << 20;  ///< the same for their size
+  std::uint64_t extra_host_idle_ms = 10'000;   ///< then the isolation host, or that of an earlier release, is stopped
+  std::uint64_t extra_host_restart_ms = 1'000; ///< between the loss of such a host and the next one
+  std::uint64_t wary_ms = 60'000;              ///< how long the reduced limits of turn_limits last
+  std::uint64_t wary_part = 10;                ///< the timeout is then divided by at most this
+  std::uint64_t wary_cpu_ms = 5;               ///< the least CPU time that a turn then gets
+  std::uint64_t wary_rest_ms = 100;            ///< the delay before a lost main host is then replaced
+  std::uint64_t changes_told = 16;       ///< a bot that is behind by more changes of presence gets only the newest
+  std::uint64_t restless_turns = 1'000;  ///< in a row that cause the next one; then a loop is reported
+  std::uint64_t check_ms = 2'000;        ///< for the answer to check_bot_host
+  std::uint64_t look_ahead_ms = 10;      ///< of expected work that a host may hold for each turn that it runs at once
+  std::uint64_t unmeasured_turn_ms = 10; ///< is expected of a kind until one of its turns has succeeded
+};
+/// Of one entry.
+inline constexpr std::size_t bot_entry_bytes_full = 900 * 1024;
+/// Of one turn: everything it brings about. Two of them may not fit one entry; one always does.
+inline constexpr std::size_t bot_turn_bytes_max = 800 * 1024;
+
+/// For status and tests.
+struct bot_picture {
+  std::string_view phase;
+  std::uint64_t epoch = 0, term = 0;
+  log_index release{};
+  std::size_t conversations = 0; ///< in memory
+  std::size_t running = 0, unwritten = 0, backing_off = 0;
+  std::string_view host;     ///< none, starting, ready
+  std::uint64_t host_id = 0; ///< of this node's main host; 0: none
+  std::uint64_t turns = 0, messages = 0, calls = 0, failures = 0, dead_letters = 0, in_doubt = 0,
+                hosts_lost = 0;               ///< since it started
+  std::string last_failure;                   ///< may hold what the program says, and with it what users wrote
+  std::string last_cause;                     ///< the same in words of this node alone
+  bool process_failed = false;                ///< the last failure was one of the current release's process
+  std::map<std::string, std::size_t> outages; ///< outside call → conversations that wait for it
+  std::string restless;                       ///< a conversation that keeps itself busy; empty: none
+  bool is_idle = true;                        ///< every turn that has begun is durable
+  struct node {
+    std::string name; ///< empty: this one
+    std::string_view host;
+    std::size_t running = 0;
+    std::uint64_t runs = 0; ///< of the program, since the runner started
+    std::string failure;    ///< why it has no ready host
+  };
+  std::vector<node> nodes;
+};
+
+struct scheduler_context {
+  bot_reads& reads;
+  random_source& random;
+  bot_rules rules;
+  bot_standing standing{};
+  bool has_journals = false;    ///< the epoch was claimed at a feature level that has them
+  bool has_checkpoints = false; ///< for turns that start from now on
+  std::uint64_t changes = 0;    ///< counts deployments and orders of the operator, which include new settings
+  bot_picture counts{};
+  moment now{};                    ///< of this step
+  std::vector<bot_order> orders{}; ///< of this step
+
+  bots::program_manifest program_of(log_index release) {
+    return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);
+  }
+  /// The `bot deploy` of release 0.3.0 infers `process_failed` from equal texts in `last_failure` and `last_cause`.
+  void record_failure(log_index release, const std::string& why) {
+    counts.last_failure = counts.last_cause = why;
+    counts.process_failed = true;
+    if (release != standing.row.release)
+      record_other_cause("an earlier release failed");
+  }
+  void record_other_cause(std::string cause) {
+    counts.last_cause = std::move(cause);
+    counts.process_failed = false;
+  }
+  /// When to try again what has failed so often.
+  steady_ms after(const supervision::backoff_rule& rule, std::uint64_t failures) {
+    return now.steady + static_cast<std::uint64_t>(supervision::backoff_delay(rule, failures, random).count());
+  }
+};
+
+} // namespace signet

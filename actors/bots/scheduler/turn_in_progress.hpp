@@ -1,0 +1,37 @@
+#pragma once
+// A turn from its start until it ends or fails.
+
+#include "actors/bots/records/turn_checkpoints.hpp"
+#include "actors/bots/scheduler/bot_ports.hpp"
+#include "messages/util/hooks.hpp"
+
+namespace signet {
+
+/// What a turn is given beside its state and its rows.
+struct turn_inputs {
+  cause_content content;
+  std::optional<storage::invocation_row> retried{};    ///< of the dead letter that is tried again
+  std::optional<storage::invocation_row> invocation{}; ///< that the cause might resume
+  signet::journal journal{};                           ///< of `invocation`
+  mail_place sent_at{};                                ///< of the mail that is the cause, also if it was delayed
+};
+
+/// A turn takes several runs if its program asks for rows or a request, or has a dead-letter handler.
+struct turn_in_progress {
+  bot_turn turn;
+  std::vector<bots::row_range> rows{};
+  std::uint64_t id = 0;                          ///< of its current run; see turn_state
+  std::shared_ptr<const turn_inputs> inputs{};   ///< null: they are yet to be read
+  log_index fallback_release{};                  ///< runs the turn, because the newest one cannot read its journal
+  std::optional<turn_checkpoints> checkpoints{}; ///< nothing: the turn has started below feature level 4
+  std::vector<bots::http_wanted> sent{};         ///< after the last run; the next one compares its requests with them
+  std::uint64_t changes = 0;                     ///< scheduler_context::changes at the last run
+  bool may_act() const {
+    return checkpoints && !(turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED")) ? checkpoints->cover(turn)
+                                                                                : turn.marks.begun;
+  }
+  bool has_fixed_time() const { return checkpoints && checkpoints->has_fixed_time(); }
+  bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
+};
+
+} // namespace signet

@@ -1,0 +1,203 @@
+#include "actors/bots/scheduler/turn_inputs.hpp"
+
+#include "actors/bots/records/delayed_tells.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/cancellations.hpp"
+#include "messages/util/hooks.hpp"
+
+namespace signet {
+namespace {
+
+/// The invocation whose journal this cause might resume.
+std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause,
+                                                      const std::optional<storage::invocation_row>& retried) {
+  if (cause.timer == cancel_timer || cause.timer == ask_timer) { // the payload of the timer says whether it fits
+    const auto& candidate = retried && retried->steps > 0 ? retried : party.work.suspended;
+    return candidate && candidate->steps > 0 ? candidate : std::nullopt;
+  }
+  const bool ends_call = cause.mail.answers || cause.timer == deadline_timer;
+  const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
+  const bool fits =
+      candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
+  return fits ? candidate : std::nullopt;
+}
+
+/// Whether the cause is a cancellation that applies to the invocation in `inputs`.
+bool is_cancelled(const turn_inputs& inputs, const bot_cause& cause) {
+  const auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
+  if (mail == nullptr || !mail->cancels || !inputs.invocation)
+    return false;
+  if (cause.timer == cancel_timer)
+    return mail->call == inputs.invocation->id;
+  return cause.letter != 0 || (inputs.journal.origin && cancels(*mail, cause.mail, *inputs.journal.origin));
+}
+
+/// Whether the cause is the timeout of the question at which the invocation in `inputs` waits.
+bool is_timeout_of_question(const turn_inputs& inputs, const bot_cause& cause) {
+  return cause.timer == ask_timer && !inputs.journal.steps.empty() &&
+         inputs.journal.last_number == number_in(std::get<bots::timer_fired>(inputs.content.what).payload);
+}
+
+struct pin {
+  log_index release{};
+  bool moved = false;
+};
+
+std::optional<pin> find_pin(const bot_party& party, const bot_turn& turn) {
+  const auto& [suspended, begun] = party.work;
+  if (begun)
+    return pin{begun->release, begun->moved};
+  // A conversation that calls handles nothing but the end of the call.
+  if (turn.cause.letter == 0 && suspended && suspended->pinned && (turn.marks.resumes || party.calling))
+    return pin{suspended->release, suspended->moved};
+  return std::nullopt;
+}
+
+/// Whether the retry of a dead letter runs on another release than its recorded calls have.
+bool is_retried_elsewhere(const turn_inputs& inputs, const bot_turn& turn) {
+  const auto is_elsewhere = [&](const storage::invocation_row& row) {
+    return row.moved || row.release != turn.release;
+  };
+  return !inputs.retried || is_elsewhere(*inputs.retried) || (turn.marks.resumes && is_elsewhere(*inputs.invocation));
+}
+
+/// The person whose erasure ends this turn. A turn that continues after an erasure must keep its results.
+permalink person_of_turn(const bot_party& party, const turn_in_progress& what) {
+  if (party.actor.empty())
+    return what.turn.user;
+  const bool resumes = what.turn.marks.resumes;
+  if (resumes && !what.inputs->journal.about.is_zero())
+    return what.inputs->journal.about;
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  const bool needs_content =
+      mail != nullptr && (!mail->answers() || (resumes && mail->kind == bots::mail_kind::answer));
+  return needs_content && mail->personal ? mail->about : permalink{};
+}
+
+} // namespace
+
+void load_checkpoints(const conversation_queue& queue, const loaded_conversation& where, turn_in_progress& what) {
+  auto& turn = what.turn;
+  const auto owner = storage::checkpoint_owner(where.party.work, turn.number, what.inputs->retried);
+  auto& checkpoints = what.checkpoints.emplace(owner, person_of_turn(where.party, what));
+  // Otherwise any rows under this id are those of the previous turn, which apply has yet to delete.
+  if (where.party.work.begun || turn.cause.letter != 0)
+    checkpoints.restore(turn, queue.rows_of(turn.user));
+}
+
+bots::turn_start load_inputs(scheduler_context& context, const conversation_queue& queue,
+                             const loaded_conversation& where, turn_in_progress& what) {
+  auto& turn = what.turn;
+  const auto& cause = turn.cause;
+  const auto pinned = find_pin(where.party, turn);
+  const bool with_signature = pinned && cause.what == bot_cause::kind::message
+                                  ? context.program_of(pinned->release).wants_signatures
+                                  : context.standing.program.wants_signatures;
+  turn_inputs inputs{context.reads.content_of(turn.user, cause, with_signature),
+                     context.reads.invocation_of(turn.user, cause.letter)};
+  const bool is_erased = inputs.content.is_user_erased;
+  inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
+  if (inputs.invocation)
+    inputs.journal = load_journal(*inputs.invocation, queue.rows_of(turn.user));
+  inputs.sent_at =
+      is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
+  const auto& steps = inputs.journal.steps;
+  const bool times_out = is_timeout_of_question(inputs, cause);
+  auto start = bots::judge_start(inputs.content.what, {.has_journals = context.has_journals,
+                                                       .is_retry = cause.letter != 0,
+                                                       .is_calling = where.party.calling && !is_erased,
+                                                       .is_deadline = cause.timer == deadline_timer || times_out,
+                                                       .follows_retry = inputs.content.follows_retry,
+                                                       .has_journal = inputs.invocation.has_value(),
+                                                       .last_step = steps.empty() ? nullptr : &steps.back(),
+                                                       .last_number = inputs.journal.last_number,
+                                                       .is_cancelled = is_cancelled(inputs, cause)});
+  if ((is_erased && start.what != bots::turn_start::kind::is_late) || (cause.timer == ask_timer && !times_out))
+    start = {bots::turn_start::kind::is_skipped};
+  turn.marks.resumes = start.what == bots::turn_start::kind::resumes;
+  if (turn.marks.resumes)
+    name_resumption(inputs.journal, inputs.content.what, inputs.content.timer_id);
+  what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
+  return start;
+}
+
+bool is_ended_by_erasure(scheduler_context& context, const conversation_queue& queue, const loaded_conversation& where,
+                         const turn_in_progress& what) {
+  if (!what.inputs)
+    return false;
+  const auto is_erased = [&](const permalink& person) { return !person.is_zero() && context.reads.is_erased(person); };
+  const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
+  if (!is_erased(what.turn.user) && !is_erased(what.inputs->journal.about) && !(mail && is_erased(mail->about)))
+    return false;
+  turn_in_progress reloaded{what.turn}; // impersonal work continues
+  const auto start = load_inputs(context, queue, where, reloaded).what;
+  return start != bots::turn_start::kind::runs && start != bots::turn_start::kind::resumes;
+}
+
+bool drop_erased_rows(bot_reads& reads, turn_in_progress& what) {
+  const auto is_erased = [&](const bots::table_row& row) {
+    return !row.about.is_zero() && row.about != what.turn.user && reads.is_erased(row.about);
+  };
+  std::size_t dropped = 0;
+  for (auto& range : what.rows)
+    dropped += std::erase_if(range.rows, is_erased);
+  const auto has_erased_rows = [&](const bots::journal_step& step) {
+    return std::ranges::any_of(step.rows, is_erased);
+  };
+  if (!what.inputs || std::ranges::none_of(what.inputs->journal.steps, has_erased_rows))
+    return dropped > 0;
+  auto inputs = *what.inputs;
+  for (auto& step : inputs.journal.steps)
+    step.lacks_rows = std::erase_if(step.rows, is_erased) > 0 || step.lacks_rows;
+  what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
+  return true;
+}
+
+void choose_release(scheduler_context& context, const loaded_conversation& where, turn_in_progress& what) {
+  auto& turn = what.turn;
+  const auto newest = context.standing.row.release;
+  if (!context.has_journals) {
+    turn.release = newest;
+    return;
+  }
+  if (const auto pinned = find_pin(where.party, turn); pinned && !SIGNET_BUG("PIN_IGNORED")) {
+    turn.release = pinned->release;
+    turn.marks.moved = pinned->moved;
+    turn.marks.begun = true;
+  } else {
+    if (value(what.fallback_release) != 0)
+      turn.release = what.fallback_release;
+    else if (!has_acted_outside(turn)) // else it stays where it has made its effects
+      turn.release = newest;
+    turn.marks.moved = turn.cause.letter != 0 && is_retried_elsewhere(*what.inputs, turn);
+    turn.marks.begun = turn.marks.begun || what.is_given_up();
+  }
+  if (turn.release != newest && !context.reads.program_of(turn.release)) {
+    turn.release = newest;
+    turn.marks.moved = true;
+  }
+}
+
+run_bot_turn order_for(const scheduler_context& context, const loaded_conversation& where,
+                       const turn_in_progress& what) {
+  const auto& turn = what.turn;
+  auto marks = turn.marks;
+  marks.begun = what.may_act();
+  return {.user = turn.user,
+          .number = turn.number,
+          .attempt = turn.attempt,
+          .cause = turn.cause,
+          .now = turn.now,
+          .seed = turn.seed,
+          .outside = turn.outside,
+          .memory = where.memory,
+          .actor = where.party.actor,
+          .rows = what.rows,
+          .given_up = what.is_given_up() ? std::optional{turn.error} : std::nullopt,
+          .contract = context.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
+          .marks = marks,
+          .content = what.inputs->content,
+          .has_checkpoints = what.checkpoints.has_value()};
+}
+
+} // namespace signet

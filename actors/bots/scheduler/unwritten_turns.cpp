@@ -1,0 +1,52 @@
+#include "actors/bots/scheduler/unwritten_turns.hpp"
+
+#include "actors/bots/scheduler/turn_judge.hpp"
+
+#include <cassert>
+
+namespace signet {
+
+row_scan unwritten_turns::rows_of(const permalink& user) const {
+  return [this, user](const std::string& from, const std::function<bool(bot_row_change)>& visit) {
+    const auto stored = [&](const std::string& first, const auto& take) { context_.reads.rows(user, first, take); };
+    rows_.scan(user, from, stored, visit);
+  };
+}
+
+const ended_turn& unwritten_turns::push(ended_turn ended) {
+  ended.size_bytes = size_of(ended.turn, ended.messages);
+  size_bytes_ += ended.size_bytes;
+  rows_.add(turns_.emplace_back(std::move(ended)).turn);
+  return turns_.back();
+}
+
+ended_turn unwritten_turns::pop() {
+  assert(!turns_.empty());
+  rows_.remove(turns_.front().turn);
+  auto out = std::move(turns_.front());
+  turns_.pop_front();
+  size_bytes_ -= out.size_bytes;
+  assert(turns_.empty() == (size_bytes_ == 0));
+  return out;
+}
+
+void unwritten_turns::remove(const permalink& user, std::size_t from) {
+  rows_.remove_all_of(user);
+  std::size_t position = 0;
+  std::erase_if(turns_, [&](const ended_turn& each) {
+    const bool is_removed = position++ >= from && each.turn.user == user;
+    size_bytes_ -= is_removed ? each.size_bytes : 0;
+    return is_removed;
+  });
+  for (const auto& each : turns_)
+    if (each.turn.user == user)
+      rows_.add(each.turn);
+}
+
+void unwritten_turns::clear() {
+  rows_.clear();
+  turns_.clear();
+  size_bytes_ = 0;
+}
+
+} // namespace signet
