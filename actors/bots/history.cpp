@@ -84,7 +84,7 @@ private:
     gone_items items;
     std::size_t first_part = 0;  ///< item of its first mail or row
     bots::text_map config;
-    bool lacks_messages = false, has_journals = false;
+    bool lacks_messages = false, has_journals = false, has_checkpoints = false;
     bool lacks(std::size_t part) const { return items.contains(static_cast<std::uint16_t>(first_part + part)); }
   };
 
@@ -121,7 +121,8 @@ private:
   }
 
   /// Gives the turn the results that its checkpoints hold. False: some are gone.
-  bool add_results(bot_turn& turn, bool follows_pruned) {
+  bool add_results(found_turn& found, bool follows_pruned) {
+    auto& turn = found.turn;
     const auto prefix = checkpoint_prefix(storage::checkpoint_owner(work_, turn.number, retried_by(turn)));
     std::vector<bot_outside_call> results;
     std::map<std::uint64_t, std::uint32_t> rows_by_turn;
@@ -138,12 +139,13 @@ private:
     }
     merge_results(results, std::move(turn.outside));
     turn.outside = std::move(results);
+    found.has_checkpoints = turn.marks.begun && rows_by_turn.contains(turn.number);
     return whole && (!rows_by_turn.empty() || !turn.marks.begun || !follows_pruned);
   }
 
   bool count(found_turn found) {
     const bool follows_pruned = level_ >= storage::level_of_checkpoints && std::exchange(counted_at_, found.index) < front_;
-    const bool has_results = add_results(found.turn, follows_pruned);
+    const bool has_results = add_results(found, follows_pruned);
     if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
       memory_gone_ = true;
     const auto& cause = found.turn.cause;
@@ -249,6 +251,7 @@ private:
     run_bot_turn order;
     order.contract = found.has_journals ? bots::contract_of_journals : bots::contract_of_actors;
     order.marks = turn.marks;
+    order.has_checkpoints = found.has_checkpoints;
     order.id = turn.number;
     order.user = turn.user;
     order.number = turn.number;

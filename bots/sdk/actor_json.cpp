@@ -31,6 +31,8 @@ json http_to_json(const http_wanted& wanted) {
   json out{{"name", wanted.name},      {"key", wanted.key},          {"url", request.url},
            {"method", request.method}, {"headers", request.headers}, {"timeout_ms", request.timeout_ms}};
   write_body(out, as_bytes(request.body));
+  if (wanted.compare)
+    out["compare"] = true;
   return out;
 }
 
@@ -39,6 +41,7 @@ http_wanted http_from_json(const json& value) {
   http_wanted out;
   out.name = fields.get_text("name");
   out.key = fields.get_text("key");
+  out.compare = fields.find_bool("compare").value_or(false);
   out.request.url = fields.get_text("url");
   out.request.method = text_or(fields, "method", "GET");
   out.request.headers = texts_in(fields, "headers");

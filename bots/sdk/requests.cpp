@@ -36,7 +36,7 @@ http_wanted wanted_of(const context::parts& turn, std::string_view name, const h
   if (!is_utf8(name) || !is_utf8(request.url) || !is_utf8(request.method) ||
       !std::ranges::all_of(request.headers, is_text))
     throw error{"name, address, method or a header of a request is not UTF-8"};
-  return {std::string{name}, repetition_key(turn.request, name), request};
+  return {std::string{name}, repetition_key(turn.request, name), request, turn.request.checkpoints};
 }
 
 void note_requests(context::parts& turn, std::string_view function, const named_requests& requests) {

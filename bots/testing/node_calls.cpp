@@ -135,7 +135,7 @@ void node::fetch(bot_at_work& bot, bots::turn_result& asked, bool may_fail) {
 std::optional<node::request_failure> node::send_request(const bots::http_wanted& wanted,
                                                         std::vector<bots::outside_call>& outside, bool may_fail) {
   using enum request_failure::kind;
-  const auto& [name, key, request] = wanted;
+  const auto& [name, key, request, compare] = wanted;
   if (!bots::is_external(request.url)) {
     if (auto answer = attachments.answer(request); !name.empty())
       outside.push_back({name, std::move(answer)});

@@ -36,7 +36,8 @@ std::optional<std::string> turn_requests::send(turn_in_progress& what, bots::tur
                       .first->second;
   for (auto& order : orders) {
     order.id = &order == orders.data() ? id : queue_.next_id();
-    if (waiting.what.checkpoints && bots::is_external(order.wanted.request.url))
+    // Only on demand: a request may hold secrets, and the Python SDK of 0.2.0 copies unknown fields into the state.
+    if (order.wanted.compare && bots::is_external(order.wanted.request.url))
       waiting.what.sent.push_back(order.wanted);
     requests_.try_emplace(order.id, request{id, order.wanted.name, order.wanted.request.url});
     context_.orders.emplace_back(std::move(order));

@@ -203,6 +203,8 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_in_
     queue_.run_again(std::move(what));
   } else {
     auto turn = what.turn;
+    if (what.checkpoints) // a replay then gets the same request, also if only the invocation was pinned
+      turn.marks.begun = where.party.work.begun.has_value();
     if (auto wrong = take_result(context_, queue_, what, result, turn))
       return wrong;
     if (!what.is_given_up())

@@ -197,7 +197,7 @@ run_bot_turn order_for(const scheduler_context& context, const loaded_conversati
           .contract = context.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
           .marks = marks,
           .content = what.inputs->content,
-          .has_checkpoints = what.checkpoints.has_value()};
+          .has_checkpoints = what.checkpoints && marks.begun};
 }
 
 } // namespace signet

@@ -172,7 +172,8 @@ class Outside(Turn):
         if not missing or (responses and one_suffices):
             return responses, []
         self._need_recorded_calls()
-        return responses, [{**each, "key": self._key(each["name"])} for each in missing]
+        compare = {"compare": True} if self.request.get("checkpoints") else {}
+        return responses, [{**each, **compare, "key": self._key(each["name"])} for each in missing]
 
     def _check_against_sent(self, name: str, request: Json) -> None:
         """Otherwise the handler would continue with values that the service has never seen."""

@@ -174,6 +174,7 @@ http_response read_http_answer(std::string_view answer);
 struct http_wanted {
   std::string name, key;  ///< of the outside call; its idempotency key
   http_request request;
+  bool compare = false;   ///< the next run is to get it in `sent`. Only if the request has `checkpoints`
   bool operator==(const http_wanted&) const = default;
 };
 

@@ -94,6 +94,7 @@ function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[numb
   const { step } = execution
   const responses: [number, HttpResponse][] = []
   const missing: WantedRequest[] = []
+  const compare = step.request.checkpoints || undefined
   for (const [index, [name, request]] of requests.entries()) {
     checkOptions(request, ['url', 'method', 'headers', 'body', 'timeout'], 'an HTTP request')
     const { url, method = 'GET', headers = {}, body = '', timeout = 10_000 } = request
@@ -105,7 +106,7 @@ function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[numb
     const recorded = step.findRecorded(name)
     const key = idempotencyKey(step.request, name)
     if (recorded) responses.push([index, parseResponse(readRecorded(recorded))])
-    else missing.push({ name, key, url, method, headers, timeout_ms: toMilliseconds(timeout), ...content })
+    else missing.push({ name, key, url, method, headers, timeout_ms: toMilliseconds(timeout), compare, ...content })
   }
   return [responses, missing]
 }

@@ -156,6 +156,7 @@ export interface WantedRequest extends Content {
   method?: string
   headers?: Record<string, string>
   timeout_ms?: number
+  compare?: boolean
 }
 
 export interface Suspension {

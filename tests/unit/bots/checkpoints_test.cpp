@@ -140,6 +140,22 @@ BOOST_FIXTURE_TEST_CASE(a_response_is_durable_before_its_group_ends, courier_sta
   BOOST_TEST(is_done());
 }
 
+BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret_and_replays, courier_stage) {
+  program = [](bots::turn_request request) {
+    bots::turn_result out;
+    out.outside = request.outside;
+    if (out.outside.empty())
+      out.http = {"pay", "key", {.url = "https://service.invalid/1", .headers = {{"Authorization", "a secret"}}}};
+    request.id = 0;
+    BOOST_TEST(to_line(request).find("a secret") == std::string::npos);
+    out.state = {true, to_bytes(as_bytes(to_line(request)))};
+    return out;
+  };
+  says(0, "");
+  respond("/1");
+  BOOST_TEST(replay(people[0].id()) == 1U);
+}
+
 BOOST_FIXTURE_TEST_CASE(a_turn_stays_given_up_once_its_dead_letter_handler_has_acted, courier_stage) {
   courier_service.is_down = true;
   say(0, "aFb");
