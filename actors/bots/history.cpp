@@ -27,6 +27,12 @@
 namespace signet {
 namespace {
 
+/// The Python SDK of 0.2.0 ignores `begun`, but copies it into the state of a suspended handler.
+bool has_stored_its_request(const bot_turn& turn) {
+  const auto state = turn.state && turn.state->json ? parse_json(as_text(turn.state->data)) : nlohmann::json{};
+  return state.contains("$past") && state["$past"].is_array() && !state["$past"].empty() && state["$past"].back().contains("begun");
+}
+
 /// What a turn needs of the ones before it: kept while walking along the log.
 class conversation_walk {
 public:
@@ -161,6 +167,7 @@ private:
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = has_results && add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
     remove_delay(found.turn, out.result);
+    out.request.begun = out.request.begun && has_stored_its_request(found.turn);  // without it, no effect runs
     without_handler_ += found.turn.seed == seed_without_handler ? 1 : 0;
     remember(found);
     return !whole || visit_(out);

@@ -125,8 +125,8 @@ found differ_in_state(const std::optional<state_value>& before, const std::optio
 std::optional<std::string> find_difference(const turn_result& before, const turn_result& again) {
   if (again.read != before.read)
     return "it reads rows that it did not read then";
-  if (again.begin)
-    return "it makes an outside call that it did not make then";
+  if (again.begin)  // the effect that failed has no result
+    return before.error ? std::nullopt : found{"it makes an outside call that it did not make then"};
   if (again.http != before.http)  // one that was given up has no answer
     return before.error ? std::nullopt : found{"it makes a request that it did not make then"};
   if (before.error || again.error) {

@@ -148,7 +148,7 @@ BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret_a
       out.http = {"pay", "key", {.url = "https://service.invalid/1", .headers = {{"Authorization", "a secret"}}}};
     request.id = 0;
     BOOST_TEST(to_line(request).find("a secret") == std::string::npos);
-    out.state = {true, to_bytes(as_bytes(to_line(request)))};
+    out.state = {true, to_bytes(as_bytes("{\"$past\":[" + to_line(request) + "]}"))};
     return out;
   };
   says(0, "");
@@ -167,6 +167,14 @@ BOOST_FIXTURE_TEST_CASE(a_turn_stays_given_up_once_its_dead_letter_handler_has_a
   BOOST_TEST(dead_letters().at(0).row.error == "a bug");
   order(bot_order_given::kind::drop, 1);
   BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(the_replay_of_a_dead_letter_runs_no_effect, courier_stage) {
+  courier_service.is_down = true;
+  says(0, "aFb");
+  courier_service = {};
+  BOOST_TEST(replay(job) == 1U);
+  BOOST_TEST(courier_service.calls == "");
 }
 
 BOOST_FIXTURE_TEST_CASE(a_turn_that_apply_refuses_keeps_its_results, courier_stage) {
