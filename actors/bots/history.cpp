@@ -139,7 +139,7 @@ private:
         break;
       const auto checkpoint = storage::decode_checkpoint(row);
       whole = whole && checkpoint && checkpoint->sequence == rows_by_turn[number]++ && !storage::is_erased(store_.read(), row.about);
-      if (whole)
+      if (whole && !checkpoint->is_given_up)
         merge_results(results, checkpoint->results);
       next = turn.what == bot_turn::outcome::done ? checkpoints_.erase(next) : std::next(next);
     }

@@ -434,12 +434,18 @@ void node::set_aside(bot_at_work& bot, conversation& where, const waiting& cause
   auto pause = manifest.pause_on_dead_letter && !where.is_aborted;
   const auto inputs = where.inputs;
   const auto number = add_letter(bot, where, cause, plan, std::move(result), request.attempt);
+  auto& letter = bot.parts_of_letters.at(number);
   if (inputs)
-    bot.parts_of_letters.at(number).inputs = inputs;
+    letter.inputs = inputs;
+  const auto is_of_handler = [&](const bots::outside_call& made) {
+    return std::ranges::count(letter.outside, made.name, &bots::outside_call::name) > 0;
+  };
+  std::ranges::remove_copy_if(letter.of_dead_letter_handler, std::back_inserter(last.outside), is_of_handler);
   if (manifest.last_word)
     if (const auto word = call(where, cause, plan, last, false); !word.error && !judge(bot, word)) {
       take_effect(bot, where, cause, word, has_caller_moved_on(cause, plan));
-      bot.parts_of_letters.at(number).outside = word.outside;
+      letter.of_dead_letter_handler = word.outside;
+      std::erase_if(letter.of_dead_letter_handler, is_of_handler);
       pause = word.rule.pause.value_or(pause);
     }
   if (pause && where.stopped_by == 0)

@@ -71,6 +71,7 @@ struct letter_parts {
   std::vector<bots::outside_call> outside;
   invocation stopped;
   std::optional<fixed_inputs> inputs{};
+  std::vector<bots::outside_call> of_dead_letter_handler{};  ///< a retry does not see these results
 };
 
 struct turn_plan {

@@ -78,6 +78,11 @@ bool is_about_to_act_outside(const bots::turn_result& result) {
          std::ranges::any_of(result.more_http, is_external);
 }
 
+std::string describe_abort(const bot_turn& turn) {
+  const auto finished = std::ranges::count_if(turn.outside, bots::is_external, &bot_outside_call::name);
+  return std::string{bots::aborted_error} + "; finished effects and requests: " + std::to_string(finished);
+}
+
 /// Most bots have no handler for a deleted message, so nothing else would show that it was never handled.
 void report_deleted_message(scheduler_context& context, const turn_in_progress& what) {
   const auto* message = std::get_if<bots::message_arrived>(&what.inputs->content.what);
@@ -136,7 +141,7 @@ void bot_hosts::start_attempt(std::uint64_t host, turn_in_progress what, loaded_
   const bool was_given_up = what.is_given_up();
   if (!was_given_up && !queue_.is_aborted(turn.user, where))
     return dispatch(host, std::move(what), where);
-  const auto error = was_given_up ? turn.error : std::string{bots::aborted_error};
+  const auto error = was_given_up ? turn.error : describe_abort(turn);
   const bots::failure_rule rule{.attempts = 1, .pause = was_given_up && turn.pause};
   turn.what = bot_turn::outcome::done; // fail_turn sets it aside, and runs the dead-letter handler
   choose_release(context_, where, what);

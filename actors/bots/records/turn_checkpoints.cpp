@@ -28,7 +28,7 @@ void turn_checkpoints::restore(bot_turn& turn, const row_scan& rows) {
     turn.now = checkpoint->now;
     turn.seed = checkpoint->seed;
     if (!SIGNET_BUG("RESULTS_FORGOTTEN"))
-      merge_results(results, std::move(checkpoint->results));
+      merge_results(checkpoint->is_given_up ? of_dead_letter_handler_ : results, std::move(checkpoint->results));
     if (checkpoint->turn != turn.number)
       return true;
     rows_ = checkpoint->sequence + 1;
@@ -44,6 +44,19 @@ void turn_checkpoints::restore(bot_turn& turn, const row_scan& rows) {
     recorded_.emplace(result.name, result.answer);
   merge_results(results, std::move(turn.outside));
   turn.outside = std::move(results);
+}
+
+void turn_checkpoints::give_up(bot_turn& turn) {
+  if (lack_external_results(turn)) {
+    auto attempt = turn;
+    attempt.what = bot_turn::outcome::failed;
+    pending_rows_ = next_rows(attempt, turn.outside);
+  }
+  for (auto& result : std::exchange(of_dead_letter_handler_, {}))
+    if (std::ranges::count(turn.outside, result.name, &bot_outside_call::name) == 0) {
+      recorded_.insert_or_assign(result.name, result.answer);
+      turn.outside.push_back(std::move(result));
+    }
 }
 
 /// The progress of a request changes and is removed, so it stays with the failed attempt.
@@ -73,13 +86,14 @@ std::vector<bot_row_change> turn_checkpoints::next_rows(const bot_turn& turn,
       checkpoint.results.push_back(result);
       recorded_.insert_or_assign(result.name, result.answer);
     }
-  auto out = storage::encode_checkpoint(checkpoint, owner_, about_);
-  rows_ += static_cast<std::uint32_t>(out.size());
-  return out;
+  auto added = storage::encode_checkpoint(checkpoint, owner_, about_);
+  rows_ += static_cast<std::uint32_t>(added.size());
+  std::ranges::move(added, std::back_inserter(pending_rows_));
+  return std::exchange(pending_rows_, {});
 }
 
 void turn_checkpoints::move_results_to_rows(bot_turn& turn) {
-  if (lack_external_results(turn))
+  if (lack_external_results(turn) || !pending_rows_.empty())
     std::ranges::move(next_rows(turn, turn.outside), std::back_inserter(turn.rows));
   std::erase_if(turn.outside, [this](const auto& each) { return !is_progress(each) && !is_missing(each); });
 }

@@ -18,6 +18,9 @@ public:
   /// Gives the turn the time, seed and results of its earlier attempts. It is set aside if its dead-letter handler has
   /// begun to act.
   void restore(bot_turn& turn, const row_scan& rows);
+  /// Call it when the turn is set aside. Later results belong to the dead-letter handler, and a retry of the handler
+  /// does not see them. The turn gets those that the dead-letter handler has recorded before.
+  void give_up(bot_turn& turn);
   std::uint64_t owner() const { return owner_; }
   /// Whether the time of the turn is fixed, and so may be long past.
   bool has_fixed_time() const { return has_fixed_time_; }
@@ -38,6 +41,8 @@ private:
   std::uint32_t rows_ = 0; ///< of this turn, without those from before it became a dead letter
   bool has_fixed_time_ = false, is_given_up_ = false;
   std::map<std::string, bytes> recorded_;
+  std::vector<bot_outside_call> of_dead_letter_handler_; ///< until give_up()
+  std::vector<bot_row_change> pending_rows_;             ///< precede those of the next checkpoint
 };
 
 /// Adds results, and replaces those of the same name.

@@ -27,6 +27,8 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
       report.event = "dead_letter";
       turn.what = bot_turn::outcome::set_aside;
       turn.trace = report.trace;
+      if (what.checkpoints)
+        what.checkpoints->give_up(turn);
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
       if (where.party.calling && interrupts_wait(turn.cause))
         turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});

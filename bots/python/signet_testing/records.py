@@ -80,6 +80,7 @@ class Letter:
     task: Task
     stopped: Invocation
     outside: list[Json] = dataclasses.field(default_factory=list)
+    of_dead_letter_handler: list[Json] = dataclasses.field(default_factory=list)  # a retry does not see these results
     fixed_inputs: Json = dataclasses.field(default_factory=dict)
 
 

@@ -146,10 +146,14 @@ class Turns(Programs):
         faults_max = rule.get("attempts", manifest.get("attempts_max", 5))
         if self.now_ms < attempts.since_ms + rule["retry_ms"] if attempts.is_outage else attempts.faults < faults_max:
             return
-        request = {**request, "given_up": result["error"], "begun": True}
+        names = {each["name"] for each in attempts.outside}
+        earlier = attempts.task.letter.of_dead_letter_handler if attempts.task.letter else []
+        outside = attempts.outside + [each for each in earlier if each["name"] not in names]
+        request = {**request, "given_up": result["error"], "begun": True, "outside": outside}
         handled = self._run(where, release, request)
         letter = self._add_letter(where, attempts.task, resumed, result)
-        letter.outside, letter.stopped.moved = request["outside"], letter.stopped.moved or release.moved
+        letter.outside, letter.stopped.moved = attempts.outside, letter.stopped.moved or release.moved
+        letter.of_dead_letter_handler = request["outside"][len(names) :]
         letter.fixed_inputs = attempts.fixed_inputs
         if not attempts.task.letter:
             letter.stopped.program = release.program

@@ -177,6 +177,22 @@ BOOST_FIXTURE_TEST_CASE(the_replay_of_a_dead_letter_runs_no_effect, courier_stag
   BOOST_TEST(courier_service.calls == "");
 }
 
+BOOST_FIXTURE_TEST_CASE(a_program_without_checkpoints_keeps_the_results_of_both_handlers, courier_stage) {
+  program = [run = program](bots::turn_request request) {
+    request.checkpoints = false;
+    return run(request);
+  };
+  courier_service.is_down = true;
+  says(0, "abFu");
+  for (const bool is_down : {true, false}) {
+    courier_service.is_down = is_down;
+    order(bot_order_given::kind::retry, 1);
+    advance(1);
+  }
+  BOOST_TEST(courier_service.calls == "abuvu");
+  BOOST_TEST((is_done() && count_leftovers() == 0U));
+}
+
 BOOST_FIXTURE_TEST_CASE(a_turn_that_apply_refuses_keeps_its_results, courier_stage) {
   courier_service.is_down = true;
   says(0, "aN");

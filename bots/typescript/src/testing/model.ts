@@ -63,6 +63,8 @@ export interface Letter {
   task: Task
   release: Release
   stopped?: Invocation
+  /** A retry does not see these results. */
+  ofDeadLetterHandler?: Recorded[]
   outside: Recorded[]
   fixedInputs?: FixedInputs
 }

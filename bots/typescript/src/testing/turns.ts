@@ -129,13 +129,22 @@ async function giveUp(
   { actor, task, release, resumed, request }: Turn,
   failure: TurnResult
 ): Promise<void> {
-  const last = { ...request, ranges: undefined, given_up: failure.error, begun: true }
+  const results = request.outside ?? []
+  const earlier = task.letter?.ofDeadLetterHandler?.filter(({ name }) => !results.some((each) => each.name === name))
+  const last = {
+    ...request,
+    outside: [...results, ...(earlier ?? [])],
+    ranges: undefined,
+    given_up: failure.error,
+    begun: true
+  }
   const { send, mail, timers, rule } = await runProgram(cluster, actor, release.program, last)
   const letter = addLetter(cluster, actor, task, failure, resumed !== undefined)
   const pauses = (release.program.describe().pause_on_dead_letter ?? true) && !actor.attempts?.isAborted
   letter.fixedInputs = actor.attempts?.fixedInputs
   endTask(cluster, actor, task)
-  letter.outside = last.outside ?? []
+  letter.outside = results
+  letter.ofDeadLetterHandler = last.outside.slice(results.length)
   letter.release = {
     program: task.letter ? letter.release.program : release.program,
     moved: letter.release.moved || release.moved

@@ -1,4 +1,6 @@
 """The rules for a turn that has acted outside of Signet."""
+import json
+
 from scenario import CANCELLED, CATCH, COULD_NOT, GATE, HOUR_MS, LATE, LONG_SLEEP, NOTES, PAY, SAY, SEND, Scenario
 
 ABORTED = "an operator cancelled this turn"
@@ -31,6 +33,16 @@ class CheckpointRules(Scenario):
         self.gets("changed", who="bob")
         self.retry_on_repaired_release()
         self.gets("old", "old new")
+
+    def test_a_retry_neither_needs_nor_sees_the_results_of_the_dead_letter_handler(self):
+        alert = json.dumps([["http", "charge", "POST", "ok", "bug"], ["effect", "mail"]])
+        self.says(["effect", "first"], ["only", "1", ["fail", alert]], ["effect", "mail"], SAY)
+        self.gets_apology()
+        self.env.retry(self.letter("bug"))
+        self.gets_apology()
+        self.retry_on_repaired_release()
+        self.gets("made by 2made by 1")
+        self.assertEqual(len(self.requests("ok")), 1)
 
     def test_a_request_that_differs_between_runs_fails_without_a_repeat(self):
         self.fails("the request differs from the one that was sent", ["catch", ["unstable_http"]], GATE)
