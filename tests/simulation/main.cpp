@@ -56,8 +56,8 @@ constexpr known_bug known_bugs[] = {
 const std::map<std::string_view, std::uint64_t> catching_seeds = {
   {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 79}, {"RESENT_STAYS", 56},
   {"FOLD_UNREAD", 56},   {"FOLD_BY_SIGHT", 56},   {"EARLIER_LOST", 56},     {"DELETE_EARLY", 56},
-  {"PIN_IGNORED", 30},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15}, {"STALE_EXECUTOR", 56},
-  {"ACK_UNCOMMITTED", 27},
+  {"PIN_IGNORED", 30},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15},
+  {"ACK_UNCOMMITTED", 27}, {"RESULTS_FORGOTTEN", 5}, {"CAUSE_UNPINNED", 5},
 };
 
 double clock_seconds() {
