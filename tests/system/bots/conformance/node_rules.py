@@ -34,13 +34,12 @@ class NodeRules(Scenario):
 
     def test_each_effect_has_its_own_checkpoint_and_the_handler_continues_in_place(self):
         first = self.env.node.status()["replica"]["applied_index"]
-        self.says(["tell", self.a, [["effect", "a"], ["print", self.a], ["effect", "b"], ["print", self.b], SEND]])
+        self.says(["effect", "a"], ["print", self.a], ["effect", "b"], ["print", self.b], SAY)
         self.gets("made by 1made by 1")
         self.assertEqual(self.log_with(self.b).count(self.a), 1)
         turns = [turn for each in self.env.node.log(first + 1) for turn in (each.get("entry") or {}).get("turns", ())]
-        self.assertEqual(
-            [(each["outcome"], each["outside_calls"]) for each in turns if each["outside_calls"]], [("begun", 1)] * 2
-        )
+        with_results = [each for each in turns if each["user"] == self.ids["alice"] and each["outside_calls"]]
+        self.assertEqual([(each["outcome"], each["outside_calls"]) for each in with_results], [("begun", 1)] * 2)
         self.env.replay()
 
     def test_the_dead_letters_of_an_actor_are_retried_in_the_order_of_their_mail(self):
