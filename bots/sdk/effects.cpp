@@ -122,10 +122,11 @@ std::string context::outside(std::string_view name, const effect_function& call)
     calls.pop_back();
     fail_finally(parts_, name, *excess);
   }
-  const auto& checkpoint = parts_.course.checkpoint;
-  if (parts_.request.checkpoints && !(checkpoint && checkpoint(calls.back()))) {
-    parts_.result.begin = true;
-    throw input_lacking{};
+  if (parts_.request.checkpoints) {
+    parts_.result.begin = true; // the turn must not continue, even if the handler catches an error from here
+    if (!parts_.course.checkpoint || !parts_.course.checkpoint(calls.back()))
+      throw input_lacking{};
+    parts_.result.begin = false;
   }
   return answer;
 }

@@ -13,7 +13,8 @@ namespace signet {
 class turn_checkpoints {
 public:
   /// `owner`: see storage::checkpoint_owner. The rows are erased with the person `about`.
-  turn_checkpoints(std::uint64_t owner, const permalink& about) : owner_{owner}, about_{about} {}
+  turn_checkpoints(std::uint64_t owner, const permalink& about, wall_ms attempt_time)
+      : owner_{owner}, about_{about}, attempt_time_{attempt_time} {}
 
   /// Gives the turn the time, seed and results of its earlier attempts. It is set aside if its dead-letter handler has
   /// begun to act.
@@ -22,6 +23,8 @@ public:
   /// does not see them. The turn gets those that the dead-letter handler has recorded before.
   void give_up(bot_turn& turn);
   std::uint64_t owner() const { return owner_; }
+  /// When this attempt started, whatever time the handler sees.
+  wall_ms attempt_time() const { return attempt_time_; }
   /// Whether the time of the turn is fixed, and so may be long past.
   bool has_fixed_time() const { return has_fixed_time_; }
   /// Whether the checkpoints so far allow the turn to start an effect or a request.
@@ -38,6 +41,7 @@ private:
 
   std::uint64_t owner_;
   permalink about_;
+  wall_ms attempt_time_;
   std::uint32_t rows_ = 0; ///< of this turn, without those from before it became a dead letter
   bool has_fixed_time_ = false, is_given_up_ = false;
   std::map<std::string, bytes> recorded_;

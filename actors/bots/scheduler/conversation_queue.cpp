@@ -229,7 +229,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   if (auto final_checkpoints = checkpoints)
     final_checkpoints->move_results_to_rows(turn);
   if (context_.has_journals && turn.what != bot_turn::outcome::failed)
-    set_next_run(context_, *this, turn, checkpoints && checkpoints->has_fixed_time() ? context_.now.wall : turn.now);
+    set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
   const auto& added = unwritten_.push({.turn = std::move(turn),
                                        .messages = std::move(messages),
                                        .checkpoints = std::move(checkpoints),

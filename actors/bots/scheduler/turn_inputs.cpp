@@ -78,15 +78,14 @@ permalink person_of_turn(const bot_party& party, const turn_in_progress& what) {
 
 void load_checkpoints(const conversation_queue& queue, const loaded_conversation& where, turn_in_progress& what) {
   auto& turn = what.turn;
-  const auto attempt_time = turn.now;
   const auto owner = storage::checkpoint_owner(where.party.work, turn.number, what.inputs->retried);
-  auto& checkpoints = what.checkpoints.emplace(owner, person_of_turn(where.party, what));
+  auto& checkpoints = what.checkpoints.emplace(owner, person_of_turn(where.party, what), turn.now);
   // Otherwise any rows under this id are those of the previous turn, which apply has yet to delete.
   if (where.party.work.begun || turn.cause.letter != 0)
     checkpoints.restore(turn, queue.rows_of(turn.user));
-  if (SIGNET_BUG("DEADLINE_ABANDONS") &&
-      !turn.marks.resumes) // the fixed time alone would keep a call within its deadline
-    turn.now = attempt_time;
+  // The fixed time alone would keep a call within its deadline, and so hide this planted bug.
+  if (SIGNET_BUG("DEADLINE_ABANDONS") && !turn.marks.resumes)
+    turn.now = checkpoints.attempt_time();
 }
 
 bots::turn_start load_inputs(scheduler_context& context, const conversation_queue& queue,

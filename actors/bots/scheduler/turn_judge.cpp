@@ -17,7 +17,7 @@ bool is_text(std::string_view text, std::size_t size_bytes_max) { return is_clea
 
 bool calls_fit(const auto& calls, std::size_t size = 0) {
   for (const auto& call : calls) {
-    if (!is_text(call.name, 256))
+    if (!is_text(call.name, 256) || call.answer.size() > UINT16_MAX)  // a checkpoint stores its length in 16 bits
       return false;
     size += call.name.size() + call.answer.size();
   }

@@ -76,9 +76,8 @@ class Outside(Turn):
         self._outside.append(record)
         self._recorded_bytes += recorded_size(record)
         if self.request.get("checkpoints"):
-            self._lacking = {
-                "begin": True
-            }  # the turn must not continue, even if the handler catches an error from here
+            # The turn must not continue, even if the handler catches an error from here.
+            self._lacking = {"begin": True}
             if not checkpoint_socket.record(self.request["id"], record):
                 raise Lacking()
             self._lacking = None

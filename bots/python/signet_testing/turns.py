@@ -149,7 +149,7 @@ class Turns(Programs):
         names = {each["name"] for each in attempts.outside}
         earlier = attempts.task.letter.of_dead_letter_handler if attempts.task.letter else []
         outside = attempts.outside + [each for each in earlier if each["name"] not in names]
-        request = {**request, "given_up": result["error"], "begun": True, "outside": outside}
+        request = {**request, "given_up": result["error"], "begun": True, "outside": outside, "sent": []}
         handled = self._run(where, release, request)
         letter = self._add_letter(where, attempts.task, resumed, result)
         letter.outside, letter.stopped.moved = attempts.outside, letter.stopped.moved or release.moved

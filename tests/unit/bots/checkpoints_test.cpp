@@ -30,6 +30,7 @@ SIGNET_BOT(courier) {
   auto& job = actor_kind("job");
   job.attempts(1);
   job.retry_for(1h);
+  job.on_timer("poll", [](context& c) { c.http("1", {.url = "https://service.invalid/1"}); });
   job.on_dead_letter([](context& c) {
     call_service(c, "u");
     call_service(c, "v");
@@ -38,6 +39,8 @@ SIGNET_BOT(courier) {
     for (const char step : std::string{c.text()})
       if (step == 'C')
         co_await c.timeout(c.all(c.sleep(1s), c.call("echo", "a", "", 3s), c.sleep(2s)), 5s);
+      else if (step == 'E')
+        c.every("poll", 1s);
       else if (step == 'H')
         c.http_all({{"1", {.url = "https://service.invalid/1"}}, {"2", {.url = "https://service.invalid/2"}}});
       else if (step == 'F' && courier_service.is_down)
@@ -154,6 +157,12 @@ BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret_a
   says(0, "");
   respond("/1");
   BOOST_TEST(replay(people[0].id()) == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_slow_request_does_not_skip_the_next_run_of_a_schedule, courier_stage) {
+  says(0, "E", 2'500);
+  respond("/1");
+  BOOST_TEST(fetches.size() == 1U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_turn_stays_given_up_once_its_dead_letter_handler_has_acted, courier_stage) {

@@ -135,6 +135,7 @@ async function giveUp(
     ...request,
     outside: [...results, ...(earlier ?? [])],
     ranges: undefined,
+    sent: undefined,
     given_up: failure.error,
     begun: true
   }

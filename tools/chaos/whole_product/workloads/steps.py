@@ -12,6 +12,7 @@ import time
 from ..environment import Environment
 from ..line_service import start_service
 from ..model import Finding
+from ..people import Person
 
 STEP_S = 0.1  # faults then often interrupt a turn
 OUTCOME_STEP, LAST_STEP = 3, 4
@@ -30,6 +31,11 @@ class Jobs:
         program = self.env.cluster.directory / "steps.py"
         program.write_text(source.replace("SETTINGS", json.dumps(self.service.server_address)))
         self.env.bots["steps"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
+
+    def start(self, sender: Person, timeout_ms: int, cancel_after_ms: int) -> bool:
+        job = f"j{next(self.numbers)}"
+        self.requests[job] = []
+        return sender.send(self.env.bots["steps"], f"{job} {timeout_ms} {cancel_after_ms}") is not None
 
     def answer(self, request: str) -> str:
         """Some responses are lost."""
@@ -56,10 +62,7 @@ def resume(env: Environment) -> None:
 def step(env: Environment, rng: random.Random) -> bool:
     if not (jobs := env.state.get("jobs")):
         return True
-    job = f"j{next(jobs.numbers)}"
-    jobs.requests[job] = []
-    text = f"{job} {rng.randrange(100, 500)} {rng.randrange(300, 1500)}"
-    return rng.choice((env.alice, env.guest)).send(env.bots["steps"], text) is not None
+    return jobs.start(rng.choice((env.alice, env.guest)), rng.randrange(100, 500), rng.randrange(300, 1500))
 
 
 def steps_of(requests: list[str]) -> dict[int, str]:
@@ -72,6 +75,9 @@ def steps_of(requests: list[str]) -> dict[int, str]:
 
 def check(env: Environment) -> None:
     jobs: Jobs = env.state["jobs"]
+    if not any(jobs.requests.values()):  # all may have been cancelled before their start, which would check nothing
+        env.until("a job is accepted", lambda: jobs.start(env.alice, 500, 60_000))
+        env.until("a job calls the service", lambda: any(jobs.requests.values()), 90)
     started = {job: requests for job, requests in jobs.requests.items() if requests}
 
     def check_finished() -> None:
