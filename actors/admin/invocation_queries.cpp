@@ -91,12 +91,14 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
   auto cause = letter.row.cause;
   cause.letter = letter.number;
   const auto& user = letter.row.user;
-  const auto content = stored_bot{store, bot, {}}.content_of(user, cause, false);
+  auto content = stored_bot{store, bot, {}}.content_of(user, cause, false);
   const auto txn = store.read();
   const auto invocation =
       storage::find_invocation_of_letter(txn, bot, user, letter.number).value_or(storage::invocation_row{});
   const bool has_journal = invocation.steps > 0;
   const auto steps = stored_journal(txn, bot, user, invocation).steps;
+  if (has_journal && is_tell_or_call(cause))
+    content.what = bots::as_signal(std::get<bots::actor_mail>(content.what), 0);
   const auto start = bots::judge_start(content.what, {.has_journals = true,
                                                       .is_retry = true,
                                                       .is_deadline = has_journal && cause.timer == deadline_timer,

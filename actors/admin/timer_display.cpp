@@ -1,6 +1,7 @@
 #include "actors/admin/timer_display.hpp"
 
 #include "actors/bots/records/delayed_tells.hpp"
+#include "invocation_rules.hpp"
 #include "messages/util/typed_values.hpp"
 #include "storage/views/actors.hpp"
 
@@ -34,6 +35,7 @@ std::string shown_timer_name(std::string_view name) {
   return std::string{name == deadline_timer  ? bots::call_timer
                      : name == ask_timer     ? "signet:ask"
                      : name == cancel_timer  ? "signet:cancel"
+                     : is_step_timer(name)   ? "signet:step"
                      : is_delayed_tell(name) ? "signet:tell"
                                              : name};
 }
@@ -48,6 +50,8 @@ std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const 
       txn, storage::encode_key(storage::bot_user_key{bot, user}), [&](const auto& key, const storage::due_row& timer) {
         if (key.bot != bot || key.user != user)
           return false;
+        if (key.name == deadline_timer && timer.due == bots::no_deadline)
+          return true;
         if (++(is_delayed_tell(key.name) ? tells : others) <= timers_shown_max)
           out.push_back(describe_timer(key.name, timer.due, rows));
         return others < timers_shown_max;

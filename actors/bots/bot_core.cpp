@@ -34,7 +34,8 @@ bot_core::bot_core(permalink who, cluster_id cluster, const signing_key& key, bo
 
 void bot_core::take(bot_event event, moment now) {
   scene_.now = now;
-  std::visit([this](auto&& what) { on(std::move(what)); }, std::move(event));
+  if (!steps_.take(event))
+    std::visit([this](auto&& what) { on(std::move(what)); }, std::move(event));
 }
 
 std::vector<bot_order> bot_core::step(bot_event event, moment now) {
@@ -48,6 +49,7 @@ std::vector<bot_order> bot_core::step(bot_event event, moment now) {
     scene_.has_checkpoints = scene_.has_checkpoints || (scene_.has_journals && scene_.reads.level() >= storage::level_of_checkpoints);
     hosts_.step();
     queue_.step();
+    steps_.step();
     hosts_.begin_turns();
     write_what_has_ended();
   }
@@ -64,6 +66,7 @@ bot_picture bot_core::picture() const {
   out.release = scene_.standing.row.release;
   queue_.show(out);
   hosts_.show(out);
+  steps_.show(out);
   out.is_idle = phase_ != phase::working || (out.is_idle && out.unwritten == 0);
   return out;
 }
@@ -87,6 +90,7 @@ void bot_core::restart() {
   phase_ = phase::resting;
   if (term_ != 0)
     return claim();
+  steps_.stop_all();
   hosts_.stop_all();
 }
 
@@ -94,6 +98,7 @@ void bot_core::claim() {
   if (value(scene_.reads.bot().row.release) == 0) {  // it was removed
     phase_ = phase::resting;
     scene_.standing.row.release = {};
+    steps_.stop_all();
     return hosts_.stop_all();
   }
   phase_ = phase::claiming;
@@ -109,6 +114,7 @@ void bot_core::begin_working() {
   if (scene_.standing.row.release != before.row.release)
     hosts_.forgive();
   queue_.begin();
+  steps_.look_again();
 }
 
 /// What we know does not hold: apply has refused an entry as a whole, because of a newer epoch, or of something that the
@@ -156,7 +162,7 @@ void bot_core::on(bot_answered&& event) {
 }
 
 void bot_core::write_what_has_ended() {
-  if (in_flight_ || queue_.ended().empty())
+  if (in_flight_ || queue_.write_at() > scene_.now.steady)
     return;
   std::vector<bot_turn> turns;
   std::vector<message_draft> drafts;
@@ -219,6 +225,7 @@ void bot_core::on(bot_changed&&) {
   if (!same_release)
     hosts_.forgive();
   queue_.look_again(same_release);
+  steps_.look_again();
   hosts_.choose_releases_again();
 }
 
@@ -243,7 +250,8 @@ void bot_core::on(bot_tick&&) {
 }
 
 void bot_core::wake_when_needed() {
-  const auto at = phase_ == phase::working ? std::min({try_at_, queue_.next_step(), hosts_.next_step()}) : try_at_;
+  const auto write_at = in_flight_ ? never : queue_.write_at();
+  const auto at = phase_ == phase::working ? std::min({try_at_, write_at, queue_.next_step(), hosts_.next_step(), steps_.next_step()}) : try_at_;
   if (at >= wake_at_)  // woken too early, we look again; an order for each change would leave thousands of them waiting
     return;
   wake_at_ = at;

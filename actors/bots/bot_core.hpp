@@ -18,6 +18,7 @@
 // Whose turn is next: conversation_queue. Where it runs, and who is to blame: bot_hosts. This class keeps the log.
 
 #include "actors/bots/dispatch/bot_hosts.hpp"
+#include "actors/bots/dispatch/step_runner.hpp"
 
 namespace signet {
 
@@ -44,6 +45,7 @@ private:
   void on(bot_answered&& event);
   void on(bot_presence&& event);
   void on(bot_tick&& event);
+  void on(bot_host_outdated&&) {}  // only hosts for steps report it
   /// All others are what a host says.
   void on(auto&& event) { hosts_.on(std::forward<decltype(event)>(event)); }
 
@@ -63,6 +65,7 @@ private:
   scheduler_context scene_;
   conversation_queue queue_{scene_};
   bot_hosts hosts_{scene_, queue_};
+  step_runner steps_{scene_, queue_};
 
   phase phase_ = phase::resting;
   std::uint64_t term_ = 0;  // in which it leads; 0: it does not

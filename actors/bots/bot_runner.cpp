@@ -173,6 +173,7 @@ void bot_state::look_at(bot_event& event) {
   if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.error) {
     settings_.hide_parts_of_secrets(*ended->result.error);
     settings_.hide_parts_of_secrets(ended->result.trace);
+    settings_.hide_secrets(ended->result.rule.outage);
   }
   if (auto* fetched = std::get_if<bot_fetched>(&event))
     hide_secrets_in(*fetched, settings_);
@@ -281,7 +282,13 @@ bool bot_state::read_rows_for_host(bots::turn_request& turn, const bots::rows_wa
 void bot_state::carry_out(const start_bot_host& order) {
   if (!order.node.empty())
     return remote_->start(order);
-  auto started = factory_->start(order.release, order.suspects, listener(order.host));
+  auto told = listener(order.host);
+  if (order.runs_steps) {
+    told.read_rows = nullptr;
+    told.checkpoint = nullptr;
+    told.outdated = [self = caf::actor_cast<bot_actor>(self_), host = order.host] { send_events(self, {bot_host_outdated{host}}); };
+  }
+  auto started = factory_->start(order.release, order.suspects, std::move(told));
   if (started) {
     hosts_.insert_or_assign(order.host, std::move(*started));
     return;
@@ -302,6 +309,13 @@ void bot_state::carry_out(const run_bot_turn& order) {
     host->second.run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
   else if (remote_)
     remote_->run(order.host, std::move(request), order.cpu_ms_max);
+}
+
+void bot_state::carry_out(const run_bot_step& order) {
+  auto request = order.request;
+  request.config = settings_.values;
+  if (const auto host = hosts_.find(order.host); host != hosts_.end())
+    host->second.run(std::move(request));
 }
 
 void bot_state::carry_out(const answer_bot_checkpoint& order) {

@@ -210,6 +210,8 @@ private:
       });
     const auto content = decode_mail(came.content);
     out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came, content);
+    if (const auto& call = std::get<bots::actor_mail>(out.request.cause); turn.marks.resumes && call.kind == bots::mail_kind::call)
+      std::erase(out.result.mail, bots::receipt_of_signal(call));  // the node has sent it
     return whole && !came.content.empty() && !storage::is_erased(txn, content.personal ? came.head.about : content.person);
   }
 
@@ -230,14 +232,23 @@ private:
     };
     if (is_delayed_tell(turn.cause.timer)) {
       const auto& mail = to.cause.emplace<bots::actor_mail>(find_parked_tell(turn.cause.timer, rows).mail);
-      return !mail.type.empty() && !storage::is_erased(txn, mail.about);
+      if (mail.type.empty() || storage::is_erased(txn, mail.about))
+        return false;
+    } else if (is_step_outcome(turn.cause.timer)) {
+      if (to.cause.emplace<bots::actor_mail>(find_step_outcome(turn.cause.timer, rows)).type.empty())
+        return false;
+    } else {
+      to.timer_id = find_timer_id(turn.cause.timer, turn.cause.due, rows);
     }
-    to.timer_id = find_timer_id(turn.cause.timer, turn.cause.due, rows);
     bots::waive_deadline(to, turn.cause.letter != 0);
     if (!turn.marks.resumes)
       return true;
     const auto retried = retried_by(turn);
     auto resumed = load_journal((retried && retried->steps > 0 ? retried : work_.suspended).value_or(storage::invocation_row{}), rows);
+    if (is_tell_or_call(turn.cause))
+      to.cause = bots::as_signal(std::get<bots::actor_mail>(to.cause), resumed.last_number);
+    else if (is_step_outcome(turn.cause.timer))
+      std::get<bots::actor_mail>(to.cause).call = resumed.last_number;
     name_resumption(resumed, to.cause, to.timer_id);
     to.journal = std::move(resumed.steps);
     return !to.journal.empty() && std::ranges::none_of(to.journal, &bots::journal_step::lacks_rows);

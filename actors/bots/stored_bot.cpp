@@ -265,6 +265,11 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
         out.what = without_erased_person(txn, find_parked_tell(cause.timer, stored_rows).mail);
         break;
       }
+      if (is_step_outcome(cause.timer)) {
+        out.what = find_step_outcome(cause.timer, stored_rows);
+        out.follows_retry = true;  // nobody needs to be told if it comes too late
+        break;
+      }
       if (cause.timer == cancel_timer) {
         auto& mail = out.what.emplace<bots::actor_mail>(bots::cancellation());
         mail.call = number_in(timer.payload);
@@ -305,6 +310,7 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.moved = order.marks.moved;
   out.checkpoints = order.has_checkpoints;
   out.sent = order.sent;
+  out.cache = order.cache;
   if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(store_.read(), who_, order.user))
     out.state = {memory->json, memory->data};
   for (const auto& call : order.outside)

@@ -6,7 +6,7 @@ target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp
-  journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
+  journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp step_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
 target_include_directories(signet_bot_turn PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_bot_turn PUBLIC signet_bytes
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
@@ -16,7 +16,7 @@ signet_compile_schemas(schemas ${CMAKE_CURRENT_SOURCE_DIR}/signet/dialogue.capnp
 set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON)  # not our writing
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp waits.cpp wait_group.cpp requests.cpp query.cpp
-  effects.cpp equal_values.cpp ${schemas})
+  effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp equal_values.cpp ${schemas})
 target_include_directories(signet_bot PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/schema/bots/sdk>)
 target_link_libraries(signet_bot PUBLIC signet_bot_turn
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
@@ -34,7 +34,7 @@ endforeach()
 add_library(Signet::bot_witness ALIAS signet_bot_witness)
 
 # signet_bot_main: makes a file with a SIGNET_BOT a program.
-add_library(signet_bot_main STATIC program/main.cpp program/serve.cpp program/node_sockets.cpp program/last_words.cpp)
+add_library(signet_bot_main STATIC program/main.cpp program/serve.cpp program/step_threads.cpp program/node_sockets.cpp program/last_words.cpp)
 target_link_libraries(signet_bot_main PUBLIC signet_bot_witness Threads::Threads PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::bot_main ALIAS signet_bot_main)
 

@@ -1,6 +1,7 @@
 #include "actor_rules.hpp"
 
 #include "json_fields.hpp"
+#include "step_rules.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -10,9 +11,15 @@ namespace {
 
 constexpr std::size_t cycle_search_max = 1'024; ///< actors that one search visits
 
-bool is_key(std::string_view key) {
+/// In the key of a row, it follows a text that would otherwise be read as a number.
+constexpr char text_mark = '\x1F';
+
+bool is_key(std::string_view key, bool is_of_row = false) {
+  const auto is_refused = [&](unsigned char c) {
+    return (c < ' ' && c != '\t' && !(is_of_row && c == text_mark)) || c == 0x7F;
+  };
   return key.find('/') != std::string_view::npos && key.size() <= key_bytes_max && is_utf8(key) &&
-         std::ranges::none_of(key, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; });
+         std::ranges::none_of(key, is_refused);
 }
 bool is_bound(std::string_view key) {
   return !key.empty() && key.size() <= key_bytes_max + 1 && is_utf8(key) && key.find('\0') == std::string_view::npos;
@@ -56,7 +63,7 @@ std::optional<std::string> find_excess_of_actors(const turn_result& result) {
     together += mail.actor.size() + mail.body.size();
   }
   for (const auto& row : result.rows) {
-    if (!is_key(row.key))
+    if (!is_key(row.key, true))
       return bad_key("a row");
     if (row.value.data.size() > row_bytes_max)
       return more_than(row_bytes_max, "bytes in one row");
@@ -127,6 +134,8 @@ std::vector<actor_address> read_callees(std::string_view payload, const std::str
   while (!payload.empty()) {
     const auto line = payload.substr(0, payload.find('\n'));
     payload.remove_prefix(std::min(payload.size(), line.size() + 1));
+    if (line.starts_with(wait_detail_mark))
+      continue;
     const auto end = line.find('/');
     out.push_back({end == 0 ? own_bot : std::string{line.substr(0, end)}, std::string{line.substr(end + 1)}});
   }

@@ -72,11 +72,13 @@ const permalink& context::parts::person() const {
 }
 
 void context::parts::need_actors() const {
+  need_no_step();
   if (course.now.contract < contract_of_actors)
     throw error{"this node knows no actors, tables or requests; upgrade it"};
 }
 
 void context::parts::need_workflows(std::string_view function) const {
+  need_no_step();
   if (course.now.contract < contract_of_journals)
     throw error{std::string{function} + " needs release 0.3.0 on every node; finish the upgrade"};
 }
@@ -88,6 +90,7 @@ void context::parts::need_journal(std::string_view function) const {
 }
 
 void context::parts::need_writable(std::string_view action) const {
+  need_no_step();
   if (!request.query.empty())
     throw error{"a query is read-only: it cannot " + std::string{action}};
 }

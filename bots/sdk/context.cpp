@@ -48,7 +48,10 @@ context::~context() = default;
 
 const permalink& context::bot() const { return parts_.request.bot; }
 time_point context::now() const { return time_point{milliseconds{value(parts_.request.now)}}; }
-randomness& context::random() { return parts_.random; }
+randomness& context::random() {
+  need_no_step();
+  return parts_.random;
+}
 
 const message_arrived& context::message() const {
   if (const auto* message = std::get_if<message_arrived>(&parts_.cause()))
@@ -112,6 +115,7 @@ void context::send_to_many(std::vector<permalink> people, const parcel& what) {
 }
 
 void context::refuse(std::string_view sentence) {
+  need_no_step();
   parts_.refused = true;
   parts_.sentence = sentence;
   throw input_refused{};
@@ -129,6 +133,7 @@ void context::seal_sent() {
   ask_for_seal(static_cast<std::uint32_t>(parts_.result.messages.size()));
 }
 void context::ask_for_seal(std::uint32_t of) {
+  need_no_step();
   if (!parts_.declared.sealed)
     throw error{"this bot has no on_sealed"};
   auto& asked = parts_.result.seals;
@@ -181,7 +186,8 @@ void context::parts::note_outside_call(std::string_view name) {
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {
   const auto& all = parts_.course.now.config;
-  parts_.course.has_read_settings = true;
+  if (!is_in_step())
+    parts_.course.has_read_settings = true;
   if (const auto found = all.find(name); found != all.end())
     return found->second;
   if (!usual)

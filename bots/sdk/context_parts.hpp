@@ -5,6 +5,7 @@
 #include "signet/bot.hpp"
 #include "wait_state.hpp"
 
+#include <deque>
 #include <exception>
 #include <list>
 #include <map>
@@ -126,6 +127,7 @@ struct past_turn {
   std::string awaited;     ///< the type of the message that the handler came to wait for
   std::string fingerprint{};  ///< only in a journal
   bool lacks_rows = false;
+  bool was_live = false;  ///< this very handler has run it, so it needs no check
 };
 
 /// The dialogue in the state that has waited for what has happened now; else nothing. Programs keep it there if the node has no journals.
@@ -143,13 +145,17 @@ struct course {
   explicit course(const turn_request& request);
 
   bool is_now() const { return at == past.size(); }
-  const turn_request& request(std::size_t of) const { return of == past.size() ? now : past[of].request; }
+  const turn_request& request(std::size_t of) const {
+    return of >= first_live ? live[of - first_live] : of == past.size() ? now : past[of].request;
+  }
 
   /// Whether a step is the answer to a call, a deadline or a cancellation. Only these and messages resume a handler.
   bool ends_call(std::size_t of) const { return of > 0 && !std::holds_alternative<message_arrived>(request(of).cause); }
 
   const turn_request& now;
-  std::vector<past_turn> past;
+  std::deque<past_turn> past;
+  std::deque<turn_request> live;    ///< of a cached handler: the requests from `first_live` on, because `now` is overwritten
+  std::size_t first_live = SIZE_MAX;
   row_source more_rows;             ///< for `now`; may be empty
   checkpoint_sink checkpoint;       ///< may be empty
   bool uses_journal = false;        ///< false: the past is kept in the state
@@ -159,6 +165,9 @@ struct course {
   std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
   std::vector<wait_state> waits;    ///< all that the handler has created
+  std::unique_ptr<running_wait> waiting;  ///< at which it has suspended; null: none, or a question
+  bool is_resumable = false;        ///< see journal_update
+  std::optional<dialogue>* keeps_dialogue_in = nullptr;  ///< null: it is destroyed when it suspends
 
   bool answered = false;            ///< who has called
   std::optional<std::uint32_t> attempts;  ///< as the handler has said
@@ -183,6 +192,21 @@ actor_mail mail_to(const context::parts& from, std::string_view kind, const type
 /// For the receiver of `sent`. `call` 0: of all earlier work.
 actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call);
 bool is_cancellation(const turn_cause& cause);
+
+/// The handlers for this request. Null: the program lacks that kind, and missing_kind() is the result.
+const program::parts* find_kind(const program& of, const turn_request& request);
+turn_result missing_kind(const turn_request& request);
+/// Runs the handler from its start, or resumes `suspended`. Returns its exception.
+std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue* suspended = nullptr);
+turn_result result_of_run(context::parts& parts, context& c, const std::exception_ptr& failed);
+
+/// Whether this thread runs the function of a step, and so may only read the context.
+bool is_in_step();
+/// Fails that step finally.
+void need_no_step();
+turn_result run_step(const step_function& step, const outside_world& outside, const std::stop_token& stop);
+std::unique_ptr<running_wait> start_group(context::parts& turn, wait_state& whole);
+std::unique_ptr<running_wait> start_tells(context::parts& turn, wait_state& whole);
 
 /// The whole result of a request with a `query`.
 turn_result run_query(context::parts& turn);

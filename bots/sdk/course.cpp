@@ -22,7 +22,10 @@ void begin_next_turn(context::parts& turn) {
   context::parts next{turn.declared, course.request(course.at + 1), course, turn.outside};
   auto state = turn.state ? to_canonical(*turn.state) : bytes{};
   auto rows = turn.changed_rows();
-  course.done.push_back({std::move(turn), std::move(state), std::move(rows)});
+  if (!turn.suspension.continues)  // otherwise no code of the handler has run
+    course.done.push_back({std::move(turn), std::move(state), std::move(rows)});
+  if (course.uses_journal)  // thousands of turns must not each hold a copy
+    (course.at >= course.first_live ? course.live[course.at - course.first_live] : course.past[course.at].request).state = {};
   if (!course.ends_call(++course.at))
     course.caused_at = course.at;
   static_assert(std::is_nothrow_move_constructible_v<context::parts>);
@@ -30,10 +33,15 @@ void begin_next_turn(context::parts& turn) {
   std::construct_at(&turn, std::move(next));
 }
 
+std::deque<past_turn> read_past(const turn_request& request) {
+  auto turns = request.journal.empty() ? find_past(request) : read_journal(request);
+  return {std::make_move_iterator(turns.begin()), std::make_move_iterator(turns.end())};
+}
+
 } // namespace
 
 course::course(const turn_request& request)
-  : now{request}, past{request.journal.empty() ? find_past(request) : read_journal(request)},
+  : now{request}, past{read_past(request)},
     uses_journal{request.contract >= contract_of_journals && past.size() == request.journal.size()}, at{request.given_up ? past.size() : 0} {
   for (caused_at = at; ends_call(caused_at);)
     --caused_at;
@@ -57,7 +65,12 @@ bool context::parts::suspend(std::string_view awaited) {
     throw error{"it asks for " + std::string{awaited}};
   if (course.uses_journal) {
     course.has_lacked_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
-    check_fingerprint(*this, course.past[course.at]);
+    if (!course.past[course.at].was_live)
+      check_fingerprint(*this, course.past[course.at]);
+    if (course.now.step && course.at + 1 == course.past.size()) {  // the step belongs to this wait
+      course.awaited = awaited;
+      return false;
+    }
     course.known_state = is_blocked ? state_after(*this, course.past[course.at].saw_state) : std::nullopt;
     if (const auto after = course.at + 1; after < course.past.size() && !course.past[after].saw_state && course.known_state) {
       course.past[after].request.state = *course.known_state;
@@ -69,6 +82,9 @@ bool context::parts::suspend(std::string_view awaited) {
 }
 
 bool course::wrote_too_late() const {
+  constexpr std::size_t checked_each_turn_max = 64;  // with more, only the last turn checks, which keeps the cost linear
+  if (is_resumable && !awaited.empty() && done.size() > checked_each_turn_max)
+    return false;
   return std::any_of(done.begin(), done.end(), [](const auto& turn) {
     return (turn.parts.state && to_canonical(*turn.parts.state) != turn.state) || turn.parts.changed_rows() != turn.rows;
   });

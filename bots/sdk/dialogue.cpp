@@ -41,6 +41,7 @@ void describe(capnp::StructSchema schema, Ask::Builder ask) {
 } // namespace
 
 any_object& context::received(const object_type& type) {
+  need_no_step();
   for (auto& [known, value] : parts_.received)
     if (known.id == type.id)
       return value;

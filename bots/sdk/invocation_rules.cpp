@@ -2,6 +2,7 @@
 
 #include "actor_rules.hpp"
 #include "signet/turn_json.hpp"
+#include "step_rules.hpp"
 
 #include <algorithm>
 #include <array>
@@ -22,8 +23,6 @@ constexpr std::string_view deleted_journal_error =
 constexpr std::string_view erased_caller_error =
     "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
     "result, then drop this letter";
-/// The largest whole number that every JSON parser reads exactly.
-constexpr wall_ms no_deadline{(std::uint64_t{1} << 53) - 1};
 
 turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
   const bool is_awaited =
@@ -59,9 +58,9 @@ std::optional<std::string> judge_suspension(bool resumes, const turn_result& res
     return "a turn that suspends makes at most one call, or " + std::to_string(turn_waits_max) + " in a group";
   if (update.blocks && value(update.deadline) == 0)
     return "a turn that waits for a group has no deadline";
-  if (update.continues && !(update.blocks && resumes && calls == 0))
+  if (update.continues && !(update.blocks && resumes && (calls == 0 || update.resumable)))
     return "a turn continues to wait for a group, but it was not resumed, does not block, or makes new calls";
-  return std::nullopt;
+  return check_steps_and_signals(update);
 }
 
 } // namespace
@@ -123,12 +122,12 @@ std::optional<std::string> judge_journal_update(const turn_cause& cause, bool re
   return judge_suspension(resumes, result);
 }
 
-suspension suspension_of(const turn_result& result) {
+suspension suspension_of(const turn_result& result, std::size_t wait) {
   const auto& update = *result.journal;
   const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
   if (!update.blocks && call != result.mail.end())
     return {true, call->deadline, call->bot + "/" + call->actor};
-  suspension out{update.blocks, update.deadline};
+  suspension out{update.blocks, update.deadline, describe_wait(update, wait)};
   for (const auto& callee : update.callees) // a cycle through those that do not fit lasts until a deadline
     if (out.callees.size() + 1 + callee.size() <= timer_payload_bytes_max)
       out.callees.append(out.callees.empty() ? "" : "\n").append(callee);
@@ -159,6 +158,7 @@ journal_step make_step(turn_request request, const turn_result& result) {
   request.contract = 1;
   request.begun = request.moved = request.checkpoints = false;
   request.sent.clear();
+  request.cache.reset();
   request.config.clear(); // it holds secrets
   request.journal.clear();
   request.outside = result.outside;
@@ -175,12 +175,12 @@ std::size_t size_of(const journal_step& step) {
   return out;
 }
 
-std::optional<std::string> judge_journal_size(std::size_t size_bytes) {
-  if (size_bytes <= journal_bytes_max)
+std::optional<std::string> judge_journal_size(std::size_t size_bytes, bool is_resumable) {
+  const auto limit = is_resumable ? resumable_journal_bytes_max : journal_bytes_max;
+  if (size_bytes <= limit)
     return std::nullopt;
   return "the journal of this handler would have " + std::to_string(size_bytes) + " bytes, and " +
-         std::to_string(journal_bytes_max) +
-         " are allowed; keep its progress in state, and continue with a tell or a timer";
+         std::to_string(limit) + " are allowed; keep its progress in state, and continue with a tell or a timer";
 }
 
 } // namespace signet::bots

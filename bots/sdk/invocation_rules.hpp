@@ -17,6 +17,9 @@ inline constexpr std::string_view aborted_error = "an operator cancelled this tu
 inline constexpr std::string_view cancelled_sentence = "The invocation was cancelled.",
                                   cancelled_call_sentence = "The call was cancelled.";
 
+/// The largest whole number that every JSON parser reads exactly.
+inline constexpr wall_ms no_deadline{(std::uint64_t{1} << 53) - 1};
+
 /// The number of a call is that of its turn, plus this step for each member of its group before it.
 inline constexpr std::uint64_t call_member_step = std::uint64_t{1} << 40;
 /// It is added to the number of a call whose answer may be discarded.
@@ -64,8 +67,8 @@ struct suspension {
   wall_ms deadline{};    ///< 0: none
   std::string callees{}; ///< the payload of the timer for the deadline: see read_callees
 };
-/// `result` suspends.
-suspension suspension_of(const turn_result& result);
+/// `result` suspends. `wait`: see describe_wait.
+suspension suspension_of(const turn_result& result, std::size_t wait);
 /// What an invocation is resumed with when it is cancelled.
 actor_mail cancellation();
 /// What the caller receives in place of an answer.
@@ -75,7 +78,7 @@ actor_mail refusal_of(const actor_mail& call, std::string_view sentence);
 journal_step make_step(turn_request request, const turn_result& result);
 std::size_t size_of(const journal_step& step);
 /// Nothing: a journal of this size is allowed.
-std::optional<std::string> judge_journal_size(std::size_t size_bytes);
+std::optional<std::string> judge_journal_size(std::size_t size_bytes, bool is_resumable);
 
 /// Whether a name belongs to c.effect or c.http, and not to a file, an object or a note of the node.
 inline bool is_external(std::string_view outside_name) { return !outside_name.starts_with("signet:"); }

@@ -81,6 +81,7 @@ std::optional<journal_update> journal_update_of(const context::parts& turn) {
   if (!turn.refused && !course.awaited.empty()) {
     auto update = turn.suspension;
     update.what = suspend;
+    update.resumable = course.is_resumable;
     update.awaits = course.awaited;
     update.fingerprint = fingerprint_of(turn);
     update.keeps_state = turn.saw_state && course.known_state != turn.request.state;

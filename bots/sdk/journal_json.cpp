@@ -2,6 +2,7 @@
 
 #include "actor_json.hpp"
 #include "actor_rules.hpp"
+#include "step_rules.hpp"
 
 namespace signet::bots {
 namespace {
@@ -18,6 +19,38 @@ std::string fingerprint_in(json_fields& fields) {
   return found ? *found : "";
 }
 
+step_wanted step_from_json(const json& value) {
+  json_fields fields{value, "steps"};
+  step_wanted out{static_cast<std::uint32_t>(fields.get_number("index", 0, group_members_max - 1))};
+  out.timeout_ms = fields.find_number("timeout_ms", 1, step_timeout_ms_max).value_or(out.timeout_ms);
+  out.attempts = static_cast<std::uint32_t>(fields.find_number("attempts", 0, UINT32_MAX).value_or(0));
+  out.retry_ms = fields.find_number("retry_ms").value_or(0);
+  fields.end();
+  return out;
+}
+
+std::vector<std::string> names_in(json_fields& fields, const char* name) {
+  std::vector<std::string> out;
+  each(fields.find(name), name, [&](const json& item) {
+    if (!item.is_string())
+      fields.refuse(name, "is not a list of texts");
+    out.push_back(item.get<std::string>());
+  });
+  return out;
+}
+
+handler_cache_order cache_from_json(const json& value) {
+  json_fields fields{value, "cache"};
+  handler_cache_order out{fields.get_number("key"),
+                          static_cast<std::uint32_t>(fields.get_number("from", 0, UINT32_MAX))};
+  each(fields.find("drop"), "drop", [&](const json& key) {
+    if (!key.is_number_unsigned())
+      fields.refuse("drop", "is not a list of numbers");
+    out.drop.push_back(key.get<std::uint64_t>());
+  });
+  return out;
+}
+
 journal_update update_from_json(const json& value) {
   if (value == "keep" || value == "end")
     return {value == "keep" ? journal_update::kind::keep : journal_update::kind::end};
@@ -32,6 +65,10 @@ journal_update update_from_json(const json& value) {
       fields.refuse("callees", "is no list of at most " + std::to_string(turn_waits_max) + " BOT/KIND/KEY");
     out.callees.push_back(callee.get<std::string>());
   });
+  out.resumable = fields.find_bool("resumable").value_or(false);
+  each(fields.find("steps"), "steps", [&](const json& step) { out.steps.push_back(step_from_json(step)); });
+  out.signals = names_in(fields, "signals");
+  out.senders = names_in(fields, "senders");
   fields.end();
   if (out.awaits.empty() || out.awaits.size() > awaits_bytes_max)
     fields.refuse("awaits", "does not have 1 to " + std::to_string(awaits_bytes_max) + " bytes");
@@ -67,6 +104,12 @@ void write_journal_fields(json& into, const turn_request& request) {
   write_flag(into, "checkpoints", request.checkpoints);
   if (!request.timer_id.empty() && into.contains("timer"))
     into["timer"]["id"] = request.timer_id;
+  if (request.cache) {
+    auto& cache = into["cache"];
+    cache["key"] = request.cache->key;
+    cache["from"] = request.cache->from;
+    cache["drop"] = request.cache->drop;
+  }
   if (request.journal.empty())
     return;
   auto& steps = into["journal"];
@@ -89,6 +132,8 @@ void read_journal_fields(json_fields& from, turn_request& request) {
   if (const auto* timer = from.find("timer"))
     if (const auto* id = json_fields{*timer, "timer"}.find_text("id"))
       request.timer_id = *id;
+  if (const auto* cache = from.find("cache"))
+    request.cache = cache_from_json(*cache);
   each(from.find("journal"), "journal", [&](const json& item) {
     json_fields fields{item, "journal"};
     auto rows = rows_from_json(fields.find("rows"));
@@ -98,7 +143,31 @@ void read_journal_fields(json_fields& from, turn_request& request) {
   });
 }
 
+json step_request_to_json(const turn_request& request) {
+  auto out = json::object();
+  out["id"] = request.id;
+  write_flag(out, "stop", request.stop);
+  if (request.stop)
+    return out;
+  out["step"] = request.step.value();
+  write_actor_fields(out, request);
+  write_journal_fields(out, request);
+  return out;
+}
+
+bool read_step_request(json_fields& from, turn_request& request) {
+  request.stop = from.find_bool("stop").value_or(false);
+  const auto step = from.find_number("step", 0, group_members_max - 1);
+  if (request.stop || !step)
+    return request.stop;
+  request.step = static_cast<std::uint32_t>(*step);
+  read_actor_fields(from, request);
+  read_journal_fields(from, request);
+  return true;
+}
+
 void write_journal_fields(json& into, const turn_result& result) {
+  write_flag(into, "needs_journal", result.needs_journal);
   write_flag(into, "begin", result.begin);
   if (!result.journal)
     return;
@@ -116,9 +185,20 @@ void write_journal_fields(json& into, const turn_result& result) {
     out["deadline_ms"] = value(result.journal->deadline);
   if (!result.journal->callees.empty())
     out["callees"] = result.journal->callees;
+  write_flag(out, "resumable", result.journal->resumable);
+  for (const auto& step : result.journal->steps)
+    out["steps"].push_back({{"index", step.index},
+                            {"timeout_ms", step.timeout_ms},
+                            {"attempts", step.attempts},
+                            {"retry_ms", step.retry_ms}});
+  if (!result.journal->signals.empty())
+    out["signals"] = result.journal->signals;
+  if (!result.journal->senders.empty())
+    out["senders"] = result.journal->senders;
 }
 
 void read_journal_fields(json_fields& from, bool failed, turn_result& result) {
+  result.needs_journal = from.find_bool("needs_journal").value_or(false) && !failed;
   result.begin = from.find_bool("begin").value_or(false) && !failed;
   if (const auto* update = from.find("journal"); update && !failed)
     result.journal = update_from_json(*update);

@@ -16,4 +16,9 @@ void read_journal_fields(json_fields& from, turn_request& request);
 void write_journal_fields(json& into, const turn_result& result);
 void read_journal_fields(json_fields& from, bool failed, turn_result& result);
 
+/// A request that runs or stops a step has no cause, time or state of its own.
+json step_request_to_json(const turn_request& request);
+/// False: it is another request.
+bool read_step_request(json_fields& from, turn_request& request);
+
 } // namespace signet::bots

@@ -1,5 +1,6 @@
 // One run of a program: which handler, and what counts of what it did.
 #include "context_parts.hpp"
+#include "handler_store.hpp"
 #include "objects.hpp"
 #include "signet/dialogue.capnp.h"
 
@@ -9,12 +10,21 @@
 #include <set>
 
 namespace signet::bots {
+
+struct handler_access {
+  static bool returns_dialogue(const handler& of) { return of.returns_dialogue_; }
+};
+
 namespace {
 
 /// Whether the handler that runs on this thread has destroyed a dialogue that never started.
 thread_local bool has_discarded_dialogue = false;
 
+/// Whether the next dialogue is the whole handler. Any other one may refer to variables on the stack.
+thread_local bool is_outermost_dialogue = false;
+
 void call(const program::handler& hook, context& c) {
+  is_outermost_dialogue = handler_access::returns_dialogue(hook);
   if (hook)
     hook(c);
 }
@@ -27,12 +37,12 @@ void dispatch(const program::parts& program, const timer_fired& timer, context& 
   const auto* hook = program.find_timer(timer.name);
   if (!hook) // set by another version of the bot: somebody must know that nobody acts on it
     throw error{"this bot has no on_timer for \"" + timer.name + "\""};
-  (*hook)(c);
+  call(*hook, c);
 }
 void dispatch(const program::parts& program, const message_sealed&, context& c) {
   if (!program.sealed)
     throw error{"this bot has no on_sealed, and an older version has asked for a seal"};
-  program.sealed(c);
+  call(program.sealed, c);
 }
 void dispatch(const program::parts& program, const presence_changed& presence, context& c) {
   call(presence.online ? program.online : program.offline, c);
@@ -49,9 +59,17 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
   if (is_call && mail.type.empty())
     c.refuse("The call was erased.");
   if (const auto own = program.messages.find(mail.type); own != program.messages.end())
-    own->second(c);
+    call(own->second, c);
   else if (!mail.type.empty())
     throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
+}
+
+void resume(course& course, const dialogue& suspended) {
+  course.awaited.clear();
+  if (!course.waiting->run())
+    return;
+  course.waiting.reset();
+  suspended.run();
 }
 
 std::string demangled(const std::type_info& type) {
@@ -206,10 +224,21 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   return std::move(result);
 }
 
-std::exception_ptr run_handler(context::parts& parts, context& c) {
+} // namespace
+
+void context::start(dialogue returned) {
+  const bool is_outermost = std::exchange(is_outermost_dialogue, false);
+  returned.run();
+  if (auto* kept = parts_.course.keeps_dialogue_in; kept != nullptr && is_outermost && !returned.handle_.done())
+    kept->emplace(std::move(returned));
+}
+
+std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue* suspended) {
   has_discarded_dialogue = false;
   try {
-    if (parts.request.given_up)
+    if (suspended != nullptr)
+      resume(parts.course, *suspended);
+    else if (parts.request.given_up)
       call(parts.declared.last_word, c);
     else if (!parts.course.past.empty() || !is_unawaited(parts.request))
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
@@ -227,8 +256,6 @@ std::exception_ptr run_handler(context::parts& parts, context& c) {
   return nullptr;
 }
 
-} // namespace
-
 void dialogue::note_discarded() noexcept { has_discarded_dialogue = true; }
 
 std::string describe_failure(const std::exception_ptr& failure) {
@@ -245,25 +272,40 @@ std::string describe_failure(const std::exception_ptr& failure) {
   }
 }
 
+const program::parts* find_kind(const program& of, const turn_request& request) {
+  const auto kind = of.inside().kinds.find(request.actor.substr(0, request.actor.find('/')));
+  return request.actor.empty() ? &of.inside() : kind == of.inside().kinds.end() ? nullptr : &kind->second.inside();
+}
+
+turn_result missing_kind(const turn_request& request) {
+  const auto name = request.actor.substr(0, request.actor.find('/'));
+  return failure(request, "this version of the bot has no actor_kind(\"" + name + "\")", request.outside);
+}
+
 turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside) {
+  if (request.step || request.cache)
+    return handler_store{}.run(of, request, outside);
   return run_turn(of, request, outside, {});
 }
 
 turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside,
                      const row_source& more_rows, const checkpoint_sink& checkpoint) {
-  const auto kind_name = request.actor.substr(0, request.actor.find('/'));
-  const auto kind = of.inside().kinds.find(kind_name);
-  if (!request.actor.empty() && kind == of.inside().kinds.end())
-    return failure(request, "this version of the bot has no actor_kind(\"" + kind_name + "\")", request.outside);
+  const auto* kind = find_kind(of, request);
+  if (kind == nullptr)
+    return missing_kind(request);
   course course{request};
   course.more_rows = more_rows;
   course.checkpoint = checkpoint;
-  context::parts parts{request.actor.empty() ? of.inside() : kind->second.inside(), course.request(course.at), course,
-                       outside};
+  context::parts parts{*kind, course.request(course.at), course, outside};
   if (!request.query.empty())
     return run_query(parts);
   context c{parts};
-  const auto failed = run_handler(parts, c);
+  return result_of_run(parts, c, run_handler(parts, c));
+}
+
+turn_result result_of_run(context::parts& parts, context& c, const std::exception_ptr& failed) {
+  const auto& course = parts.course;
+  const auto& request = course.now;
   if (!course.is_now())
     return lacks_attachment(parts) ? ask_for_attachment(parts) : lost_dialogue(parts, failed);
   if (parts.lacks_input() && !parts.final_error)

@@ -170,6 +170,7 @@ turn_result without_request_ids(turn_result result) {
 }
 
 any_object& context::remembered(const object_type& type) {
+  need_no_step();
   if (parts_.state) {
     if (parts_.state_type.id != type.id)
       throw error{"one turn asks for state as " + name_of(parts_.state_type) + " and as " + name_of(type)};
@@ -185,6 +186,7 @@ any_object& context::remembered(const object_type& type) {
 }
 
 void context::forget() {
+  need_no_step();
   if (parts_.state)
     parts_.forgotten.push_back(std::move(*parts_.state));
   parts_.state.reset();

@@ -94,6 +94,7 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
 
 std::vector<std::pair<typed_key, any_object*>> any_table::read(const std::string& from, const std::string& before,
                                                                std::size_t max) const {
+  need_no_step();
   auto& turn = of_->parts_;
   const auto end =
       before.empty() ? prefix_.substr(0, prefix_.size() - 1) + '0' : prefix_ + before; // 0 follows the slash
@@ -118,6 +119,7 @@ std::vector<std::pair<typed_key, any_object*>> any_table::read(const std::string
 }
 
 any_object& any_table::write(const typed_key& key, const permalink& about, bool replace) const {
+  need_no_step();
   auto& turn = of_->parts_;
   const auto name = key.encoded();
   if (replace || read(name, name + '\1', 1).empty())
@@ -130,6 +132,7 @@ any_object& any_table::write(const typed_key& key, const permalink& about, bool 
 }
 
 void any_table::erase(const typed_key& key) const {
+  need_no_step();
   of_->parts_.rows[prefix_ + key.encoded()] = {.stands = {}, .changed = true};
 }
 

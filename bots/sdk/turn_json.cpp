@@ -296,6 +296,8 @@ static json object_with_capacity(std::size_t members) {
 }
 
 std::string to_line(const turn_request& request) {
+  if (request.step || request.stop)
+    return step_request_to_json(request).dump();
   auto out = object_with_capacity(16);
   out["id"] = request.id;
   out["bot"] = request.bot.hex();
@@ -318,6 +320,8 @@ turn_request read_request(std::string_view line) {
   json_fields fields{object, "request"};
   turn_request request;
   request.id = fields.get_number("id");
+  if (read_step_request(fields, request))
+    return request;
   request.bot = fields.get_id<permalink>("bot");
   request.user = fields.get_id<permalink>("user");
   request.number = fields.get_number("number");

@@ -4,24 +4,45 @@
 #include "signet/parcel.hpp"
 
 #include <chrono>
+#include <functional>
+#include <stop_token>
 
 namespace signet::bots {
 
+struct step_function {
+  std::string name;
+  step_wanted wanted;
+  std::function<parcel(const std::string& key, const std::stop_token& stop)> work;
+  std::string key{}; ///< is set when its wait starts
+};
+
 struct wait_state {
   /// A question is the timeout of c.ask.
-  enum class kind : std::uint8_t { call, sleep, all, first, question };
+  enum class kind : std::uint8_t { call, sleep, step, signal, all, first, question, tells };
   enum class phase : std::uint8_t { created, waiting, succeeded, refused, late, cancelled };
 
   kind what = kind::call;
   std::chrono::milliseconds duration{}; ///< of a sleep, or the `within` of a call
-  actor_mail call{};
-  std::vector<std::size_t> members{}; ///< of a group
+  actor_mail call{};                    ///< of a signal, only its type
+  std::vector<std::size_t> members{};   ///< of a group
   std::optional<std::chrono::milliseconds> timeout{};
+  std::shared_ptr<step_function> step{};
+  std::function<std::size_t(std::size_t max)> tell_more{}; ///< of c.tell_many; returns how many it has told
 
   phase stands = phase::created;
   wall_ms ends{};                     ///< of a call or a sleep that has started
   const actor_mail* answer = nullptr; ///< to the call, or the refusal that a group throws; in a request of the course
   std::size_t winner = 0;             ///< of `first`
+};
+
+/// A wait that has started.
+class running_wait {
+public:
+  virtual ~running_wait() = default;
+  /// Takes the turns that the course has. False: the handler suspends, and this may be called again with more turns.
+  virtual bool run() = 0;
+  /// Null: that member is not a step.
+  virtual std::shared_ptr<step_function> step_at(std::size_t /*index*/) const { return nullptr; }
 };
 
 /// Throws the call_failed of a wait that has not succeeded, or error if it was not awaited.

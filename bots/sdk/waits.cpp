@@ -1,6 +1,8 @@
 // Creates waits, and gives the handler their outcomes. wait_group.cpp runs them.
 #include "context_parts.hpp"
 #include "invocation_rules.hpp"
+#include "json_fields.hpp"
+#include "step_rules.hpp"
 
 #include <algorithm>
 
@@ -27,6 +29,10 @@ void throw_failure_of(const wait_state& wait) {
     throw call_failed{"There was no answer in time.", true};
   if (wait.stands == phase::cancelled)
     throw call_failed{std::string{cancelled_sentence}, false, true};
+  if (wait.stands == phase::refused && wait.step &&
+      (wait.answer->type == step_failed_type || wait.answer->type == step_late_type))
+    throw call_failed{"The step \"" + wait.step->name + "\" failed: " + std::string{as_text(wait.answer->body)},
+                      wait.answer->type == step_late_type};
   if (wait.stands == phase::refused)
     throw call_failed{wait.answer->type.empty() ? "The answer was erased." : std::string{as_text(wait.answer->body)},
                       false};
@@ -46,13 +52,15 @@ bool wait_handle::was_answered() const {
 
 std::string_view wait_handle::answered_text(std::string_view type) const {
   await_resume();
-  const auto& mail = *of_->parts_.course.waits.at(number_).answer;
-  if (mail.type != type)
+  const auto& wait = of_->parts_.course.waits.at(number_);
+  const auto& mail = *wait.answer;
+  if (wait.what == wait_state::kind::call && mail.type != type)
     throw error{mail.actor + " has answered with " + mail.type + ", not with " + std::string{type}};
   return as_text(mail.body);
 }
 
 any_object& wait_handle::answered_object(const object_type& type) const {
+  need_no_step();
   auto object = read_object(as_bytes(answered_text(name_of(type))), type, content_type_json);
   if (!object)
     throw error{"the answer cannot be read as " + name_of(type)};
@@ -66,9 +74,17 @@ wait_handle context::sleep(milliseconds duration) {
   return wait_handle{*this};
 }
 
+void context::prepare_signal(std::string_view type) {
+  if (parts_.request.actor.empty())
+    throw error{"only an actor receives signals; in a conversation, use c.ask"};
+  if (!is_utf8(type))
+    throw error{"the type of a signal is not UTF-8"};
+  add_wait(parts_, "c.signal", {wait_state::kind::signal, milliseconds::max(), {.type = std::string{type}}});
+}
+
 void context::prepare_group(bool needs_all, const std::vector<wait_handle>& members) {
-  if (members.size() > turn_waits_max)
-    throw error{"more than " + std::to_string(turn_waits_max) + " calls and sleeps in one group"};
+  if (const auto limit = needs_all ? group_members_max : turn_waits_max; members.size() > limit)
+    throw error{"more than " + std::to_string(limit) + " waits in one group"};
   if (members.empty() && !needs_all)
     throw error{"c.first needs at least one call or sleep"};
   wait_state group{needs_all ? wait_state::kind::all : wait_state::kind::first};
@@ -104,8 +120,9 @@ bool context::is_answered(std::string_view type, const std::optional<wait_handle
 void context::parts::need_awaited() const {
   for (const auto& wait : course.waits)
     if (wait.stands == phase::created)
-      throw error{wait.what == wait_state::kind::call ? "a call without co_await; use c.tell() for what needs no answer"
-                                                      : "a sleep, a group or a timeout without co_await"};
+      throw error{wait.what == wait_state::kind::call
+                      ? "a call without co_await; use c.tell() for what needs no answer"
+                      : "a step, a signal, a sleep, a group or a timeout without co_await"};
 }
 
 } // namespace signet::bots

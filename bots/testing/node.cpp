@@ -18,13 +18,13 @@ bool comes_before(const waiting& a, const waiting& b) { return std::pair{a.at_ms
 
 /// Everything that may be next in this conversation, earliest first. What has failed comes before all, then what the operator
 /// wants tried again. Messages keep their order, and so do timers.
-std::vector<const waiting*> candidates(const conversation& where) {
+std::vector<const waiting*> candidates(const conversation& where, std::uint64_t now_ms) {
   if (where.failed)
     return {&*where.failed};
   if (where.begun)
     return {&where.begun->first};
   if (where.deadline || (where.stopped_by == 0 && !where.answers.empty()))
-    return {where.answers.empty() ? &*where.deadline : &where.answers.front()};
+    return {&next_in_wait(where, now_ms)};
   if (!where.letters.empty())
     return {&where.letters.front()};
   std::vector<const waiting*> out;
@@ -166,12 +166,12 @@ void node::list(conversation& where) {
     retries_.erase(*where.listed);
     where.listed.reset();
   }
-  const auto next = candidates(where);
+  const auto next = candidates(where, now_ms_);
   if (next.empty())
     return;
   where.listed = {next.front()->at_ms, next.front()->order};
   agenda_.emplace(*where.listed, &where);
-  if (where.failed && !where.in_outage)
+  if (const auto& step = next.front()->step; step ? step->wanted.attempts > 0 : where.failed && !where.in_outage)
     retries_.insert(*where.listed);
 }
 
@@ -222,7 +222,9 @@ void node::crash() {
     if (when.first <= now_ms_)
       due.push_back(where);
   for (auto* where : due) {
-    const auto cause = *candidates(*where).front();
+    const auto cause = *candidates(*where, now_ms_).front();
+    if (cause.step || (where->deadline && is_tell_or_call(cause)))
+      continue;
     const auto plan = plan_turn(*find_bot(where->bot), *where, cause);
     if (!has_handler(plan))
       continue;
@@ -235,7 +237,7 @@ void node::crash() {
 // ---- turns -----------------------------------------------------------------------------------------------------------
 
 waiting node::choose_cause(const conversation& where) {
-  auto due = candidates(where);
+  auto due = candidates(where, now_ms_);
   std::erase_if(due, [&](const auto* each) { return each->at_ms > now_ms_; });
   // Of messages and timers only the earlier one may be next.
   const auto is_ordered = [](const waiting* each) {
@@ -273,8 +275,6 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.config.emplace(bots::files_setting, attachments.directory());
   out.begun = where.begun.has_value();
   out.moved = plan.release.moved;
-  if (plan.start.what == bots::turn_start::kind::resumes)
-    out.journal = *plan.resumed->steps;
   bots::waive_deadline(out, cause.letter != 0);
   return out;
 }
@@ -284,6 +284,10 @@ void node::run(conversation& where) {
   const auto cause = choose_cause(where);
   if (cause.depth > depth_max)
     throw failure{"endless loop: " + bot.name + " and " + name_of(where.user) + " keep running turns without time advancing"};
+  if (cause.step)
+    return run_step(where);
+  if (where.deadline && is_tell_or_call(cause))
+    return take_signal(where, cause);
   remove_cancelled_mail(bot, where, cause);
   const auto plan = plan_turn(bot, where, cause);
   if (!has_handler(plan)) {
@@ -322,6 +326,7 @@ void node::run(conversation& where) {
 
 void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, const turn_plan& plan, bots::turn_request request,
                   bots::turn_result result) {
+  const auto step_count = plan.resumed ? plan.resumed->steps->size() : 0;
   if (!result.error)
     result.error = judge(bot, result);
   if (!result.error)
@@ -341,7 +346,6 @@ void node::commit(bot_at_work& bot, conversation& where, const waiting& cause, c
   const auto sent = take_effect(bot, where, cause, delayed, has_caller_moved_on(cause, plan));
   for (const auto which : result.seals)
     wait_for_seal(where, which == 0 ? std::get<bots::message_arrived>(request.cause).link : sent[which - 1]);
-  const auto step_count = std::exchange(request.journal, {}).size();
   journal_.push_back({plan.release.program, std::move(request), std::move(result), plan.resumed ? plan.resumed->steps : nullptr, step_count});
 }
 
@@ -468,6 +472,9 @@ std::string node::trouble_of(const permalink& user, const permalink& id) {
   for (auto letter = bot->letters.rbegin(); letter != bot->letters.rend(); ++letter)
     if (const bool is_own = letter->user == name_of(user); is_own || letter->user.find('/') != std::string::npos)
       return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
+  for (const auto& [who, where] : bot->conversations)
+    if (where.suspended && !where.suspended->attempts.empty() && !where.step_error.empty())
+      return "in " + name_of(who) + ", " + where.step_error;
   if (const auto own = bot->conversations.find(user); own != bot->conversations.end()) {
     if (const auto& deadline = own->second.deadline) {
       const auto callees = bots::read_callees(as_text(std::get<bots::timer_fired>(deadline->what).payload), bot->name);

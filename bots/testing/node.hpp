@@ -10,11 +10,14 @@
 //  7. Who waits for calls or sleeps handles nothing but answers, cancellations and the deadline.
 //  8. A handler that waits has a journal. Once it has called or acted outside, it continues on the program that began it.
 //  9. A cancellation travels with the answers, so it overtakes the mail that it removes.
+// 10. A step runs while its handler waits for it, and takes no time. Its outcome and a signal resume the handler as answers.
 
 #include "fate.hpp"
+#include "handler_store.hpp"
 #include "invocation_rules.hpp"
 #include "fake_file_store.hpp"
 #include "signet/testing.hpp"
+#include "step_rules.hpp"
 
 #include <deque>
 #include <map>
@@ -32,6 +35,7 @@ struct waiting {
   bool is_deadline = false;
   bool follows_retry = false;  ///< see bots::turn_situation
   std::optional<bots::recurrence> repeat{};  ///< of a recurring timer
+  std::optional<bots::step_progress> step{};  ///< it is the next attempt of this step, and no turn
 };
 
 /// Which program a turn or an invocation stays on.
@@ -50,10 +54,15 @@ struct invocation {
   std::uint64_t delay_ms = 0;  ///< is added to the deadlines of its current wait
   permalink about{};
   std::optional<waiting> origin{};  ///< the tell or call that has begun it
+  std::size_t wait = 0;             ///< the number of steps when its current wait began
+  std::vector<waiting> attempts{};  ///< of the steps of that wait, earliest first
+  std::vector<permalink> signalled_by{};  ///< the journal is also erased with these people
+  std::uint64_t cache_key = 0;      ///< 0: its handler is replayed in every turn
   bool has_journal = false, pinned = false, retried = false, was_cancelled = false;
 };
 
 bool is_cancellation(const waiting& cause);
+bool is_tell_or_call(const waiting& cause);
 /// Whether the cause is a cancellation that applies to this invocation.
 bool cancels(const waiting& cause, const invocation& suspended);
 
@@ -99,6 +108,7 @@ struct conversation {
   bool in_outage = false, is_aborted = false;
   std::optional<fixed_inputs> inputs;
   std::vector<bots::outside_call> outside;   ///< made in them
+  std::string step_error;                    ///< of the last failed attempt of a step
   std::uint64_t stopped_by = 0;              ///< letter; 0: it runs
   std::optional<std::pair<std::uint64_t, std::uint64_t>> listed;  ///< in the agenda, as time and order
 };
@@ -114,6 +124,9 @@ struct bot_at_work {
   std::uint64_t inbox_end = 0;
   bots::text_map config{};
 };
+
+/// What comes next for a conversation that is blocked in a wait.
+const waiting& next_in_wait(const conversation& where, std::uint64_t now_ms);
 
 /// Ids follow from names, so that they are the same in each run.
 permalink id_of(std::string_view kind, std::string_view name);
@@ -192,6 +205,11 @@ public:
 private:
   bool run_next(std::uint64_t until_ms);
   void run(conversation& where);
+  void run_step(conversation& where);
+  void take_signal(conversation& where, const waiting& signal);
+  void start_steps(invocation& of, const bots::journal_update& update);
+  /// Adds the journal, unless the handler is cached.
+  bots::turn_result run_program(const bots::program& program, bots::turn_request request, const invocation* resumed, bool may_fail);
   waiting choose_cause(const conversation& where);
   turn_plan plan_turn(const bot_at_work& bot, const conversation& where, const waiting& cause) const;
   bots::turn_request request_for(const conversation& where, const waiting& cause, const turn_plan& plan);
@@ -256,6 +274,14 @@ private:
   std::map<std::pair<std::uint64_t, std::uint64_t>, conversation*> agenda_;  ///< the next thing of each, by time and order
   std::set<std::pair<std::uint64_t, std::uint64_t>> retries_;                ///< those of them that have failed before
   std::vector<turn_done> journal_;
+  struct cached_handler {
+    const bots::program* program = nullptr;
+    std::weak_ptr<void> steps;
+    bots::text_map config;
+    std::size_t seen = 0;
+  };
+  std::map<std::uint64_t, cached_handler> cached_;
+  bots::handler_store handlers_;
 };
 
 } // namespace signet::testing

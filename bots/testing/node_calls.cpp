@@ -77,10 +77,7 @@ bots::turn_result node::call(conversation& where, const waiting& cause, const tu
   const auto outside_before = request.outside;
   bots::turn_result result;
   do {
-    result = bots::run_turn(*plan.release.program, request,
-                            [&](std::string_view name, const std::string& key, const auto& call) {
-                              return call_outside(name, key, call, may_fail);
-                            });
+    result = run_program(*plan.release.program, request, plan.resumed ? &*plan.resumed : nullptr, may_fail);
     if (result.read && !result.error)
       result.error = read_rows(where, *result.read, request);
     const auto is_external = [](const bots::http_wanted& wanted) { return bots::is_external(wanted.request.url); };

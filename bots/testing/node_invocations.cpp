@@ -72,16 +72,17 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
                                                .steps = std::make_shared<std::vector<bots::journal_step>>(),
                                                .first_number = request.number,
                                                .has_journal = true});
-  if (auto excess = bots::judge_journal_size(next.size_bytes += size_of(step)))
+  if (auto excess = bots::judge_journal_size(next.size_bytes += size_of(step), result.journal->resumable))
     return excess;
   const auto* came = std::get_if<bots::actor_mail>(&cause.what);
-  const auto wait = bots::suspension_of(result);
   if (came != nullptr && !came->answers())
     next.origin = cause.letter != 0 ? find_bot(where.bot)->parts_of_letters.at(cause.letter).cause : cause;
   next.was_cancelled = next.was_cancelled || is_cancellation(cause);
   if (next.about.is_zero() && came != nullptr && came->personal)
     next.about = came->about;
   next.steps->push_back(std::move(step));
+  start_steps(next, *result.journal);
+  const auto wait = bots::suspension_of(result, next.wait);
   next.release = {plan.release.program};
   if (!result.journal->continues) {
     next.last_number = request.number;

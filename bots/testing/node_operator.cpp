@@ -18,7 +18,9 @@ void erase_from_journal(invocation& of, const permalink& who) {
   for (auto& step : steps)
     step.lacks_rows =
         std::erase_if(step.rows, [&](const bots::table_row& row) { return row.about == who; }) > 0 || step.lacks_rows;
-  of.steps = of.about == who ? nullptr : std::make_shared<std::vector<bots::journal_step>>(std::move(steps));
+  of.steps = of.about == who || std::ranges::count(of.signalled_by, who) > 0
+                 ? nullptr
+                 : std::make_shared<std::vector<bots::journal_step>>(std::move(steps));
 }
 
 } // namespace

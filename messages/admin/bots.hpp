@@ -179,7 +179,8 @@ struct open_invocation {
   nullable<std::uint64_t> pinned_to{};
   std::optional<std::string> waits_for{};
   omitted_if_empty<std::string> callees{}; ///< the actors whose answers it waits for
-  SIGNET_JSON_FIELDS(steps, pinned_to, waits_for, callees)
+  omitted_if_empty<std::string> signals{}; ///< the types of mail that it waits for
+  SIGNET_JSON_FIELDS(steps, pinned_to, waits_for, callees, signals)
 };
 
 struct conversation_state {

@@ -35,6 +35,10 @@ inline constexpr std::string_view ask_timer = "signet:deadline of the question f
 inline constexpr std::string_view cancel_timer = "signet:cancellation of a suspended invocation by an operator     ";
 /// Followed by 24 hexadecimal digits that name the sender and 32 that name the mail. Its origin row holds the mail.
 inline constexpr std::string_view delayed_tell_timer = "signet:t ";
+/// From feature level 4 on: the next attempt of a step, and its outcome. See actors/bots/records/step_timers.hpp.
+inline constexpr std::string_view step_attempt_timer = "signet:r ", step_outcome_timer = "signet:o ";
+/// Whether it is one of these two.
+bool is_step_timer(std::string_view name);
 /// Whether the node has set this timer. These names are longer than any that a program may use.
 bool is_timer_of_node(std::string_view name);
 /// The deadline of a call whose program keeps the suspended handler in its state, as those built with release c218285

@@ -97,7 +97,8 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
       std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
     return;
   if (at.level < level_of_checkpoints && std::ranges::any_of(what.turns, [](const bot_turn& turn) {
-        return turn.what == bot_turn::outcome::failed && !turn.rows.empty();
+        return (turn.what == bot_turn::outcome::failed && !turn.rows.empty()) ||
+               std::ranges::any_of(turn.timers, is_step_timer, &bot_timer::name);
       }))
     return;
   std::optional<stored_batch> batch;

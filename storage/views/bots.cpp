@@ -49,7 +49,28 @@ struct standing {
   std::uint64_t told = 0;  ///< the newest coming or going in these turns
   std::vector<sealed_place> seals_done;
   mail_place mail_done{}, answer_done{.answers = true};  ///< the newest ones in these turns
+  std::vector<mail_place> signals_done{};                ///< mail that these turns have taken out of order
 };
+
+bool is_next_mail(const read_txn& txn, const permalink& bot, const standing& now, const mail_place& place) {
+  for (const auto& each : read_mailbox(txn, bot, now.user, place.answers ? now.answer_done : now.mail_done, now.signals_done.size() + 1))
+    if (std::ranges::count(now.signals_done, each) == 0)
+      return each == place;
+  return false;
+}
+
+/// Whether the turn resumes or ends a wait, or parks a delayed tell. A turn for a signal does one of these.
+bool may_take_signal(const bot_turn& turn) {
+  const auto is_for_signal = [](const bot_timer& timer) {
+    return value(timer.due) == 0 ? timer.name == deadline_timer : is_timer_of_node(timer.name) && timer.name.starts_with(delayed_tell_timer);
+  };
+  return turn.cause.what != kind::message && turn.cause.letter == 0 && (turn.marks.resumes || std::ranges::any_of(turn.timers, is_for_signal));
+}
+
+bool is_waiting_signal(const read_txn& txn, const permalink& bot, const standing& now, const bot_cause& cause) {
+  return cause.what == kind::mail && !cause.mail.answers && now.mail_done < cause.mail && std::ranges::count(now.signals_done, cause.mail) == 0 &&
+         get<table::mailboxes>(txn, {bot, now.user, false, cause.mail.index, cause.mail.item});
+}
 
 bool waits(const read_txn& txn, const permalink& bot, const standing& now, const bot_cause& cause) {
   if (cause.letter != 0) {
@@ -82,7 +103,7 @@ bool waits(const read_txn& txn, const permalink& bot, const standing& now, const
     case kind::sealed:
       return waits_for_seal(txn, bot, now.user, cause.seal) &&
              std::find(now.seals_done.begin(), now.seals_done.end(), cause.seal) == now.seals_done.end();
-    case kind::mail: return read_mailbox(txn, bot, now.user, cause.mail.answers ? now.answer_done : now.mail_done, 1) == std::vector{cause.mail};
+    case kind::mail: return is_next_mail(txn, bot, now, cause.mail);
   }
   return false;
 }
@@ -388,6 +409,7 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
   const auto charter = read_charter(txn, bot);
   std::vector<standing> all;  // few, or each once: found from the end
   std::size_t happened = 0;
+  const bool has_signals = find_level(txn) >= level_of_checkpoints;
   const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
     auto now = std::find_if(all.rbegin(), all.rend(), [&](const auto& each) { return each.user == turn.user; });
@@ -406,11 +428,13 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
     // The retry of one dead letter may wait for a call while the conversation stands at another.
     const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == cancel_timer ||
                                             turn.cause.timer == legacy_deadline_timer);
-    const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call);
+    const bool serves_wait = has_signals && (may_take_signal(turn) || is_step_timer(turn.cause.timer));
+    const bool is_signal = serves_wait && is_waiting_signal(txn, bot, *now, turn.cause) && !is_next_mail(txn, bot, *now, turn.cause.mail);
+    const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call || serves_wait);
     // A deployment may end the watch for presence while a pinned turn handles a change.
     const bool is_pinned_presence = has_journals && turn.cause.change != 0 && turn.cause.letter == 0 && turn.cause == conversation.cause;
     if (happened > 0 || !may_run || turn.number != conversation.turn + 1 || turn.attempt != conversation.attempts + 1 ||
-        (conversation.attempts > 0 && turn.cause != conversation.cause) || !(is_pinned_presence || waits(txn, bot, *now, turn.cause)))
+        (conversation.attempts > 0 && turn.cause != conversation.cause) || !(is_pinned_presence || is_signal || waits(txn, bot, *now, turn.cause)))
       return turns_verdict::refused;
     move_on(conversation, turn);
     if (turn.what == bot_turn::outcome::failed)
@@ -423,6 +447,8 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
       now->told = turn.cause.change;
     else if (turn.cause.what == kind::sealed)
       now->seals_done.push_back(turn.cause.seal);
+    else if (is_signal)
+      now->signals_done.push_back(turn.cause.mail);
     else if (turn.cause.what == kind::mail)
       (turn.cause.mail.answers ? now->answer_done : now->mail_done) = turn.cause.mail;
     now->timers.insert(now->timers.end(), turn.timers.begin(), turn.timers.end());

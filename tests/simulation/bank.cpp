@@ -32,8 +32,8 @@ std::map<std::int64_t, std::int64_t> read_ledgers(const read_txn& txn, const cha
 
 const bots::program& bank::program(std::string_view version) const { return bank_release(version); }
 
-bots::turn_result bank::run(std::string_view version, bots::turn_request request) {
-  return bots::run_turn(program(version), request, [&](auto, const auto& key, const auto& call) {
+bots::turn_result bank::run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) {
+  return handlers.run(program(version), request, [&](auto, const auto& key, const auto& call) {
     return !world_.quiet() && how_.percent(25) ? throw bots::error{"the printer is away"} : call(key);
   });
 }

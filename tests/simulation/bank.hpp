@@ -12,7 +12,7 @@ namespace signet::simulation {
 class bank final : public workload {
 public:
   explicit bank(world& in) : workload{in, "bank"} {}
-  bots::turn_result run(std::string_view version, bots::turn_request request) override;
+  bots::turn_result run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) override;
 
 private:
   const bots::program& program(std::string_view version) const override;

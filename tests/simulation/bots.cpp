@@ -19,6 +19,7 @@ bot_rules quick_rules(const world& in) {
   out.host_start = {milliseconds{10}, milliseconds{200}, milliseconds{5}};
   out.wary_rest_ms = out.extra_host_restart_ms = 20;
   out.check_ms = 300;
+  out.step_stop_ms = 50;
   if (chance how{in.seed(), 72}; how.percent(40)) {
     out.conversations_max = how.between(1, 3);
     out.tasks_read = how.between(2, 4);
@@ -122,8 +123,9 @@ void bot_seat::carry_out(const propose_for_bot& order) {
 }
 
 void bot_seat::carry_out(const start_bot_host& order) {
-  hosts_->start(order, [this, version = reads_.program_of(order.release).value().version](const auto& request) {
-    return workload_ != nullptr ? workload_->run(version, request) : run(request);
+  hosts_->start(order, [this, version = reads_.program_of(order.release).value().version,
+                        handlers = std::make_shared<bots::handler_store>()](const auto& request) {
+    return workload_ != nullptr ? workload_->run(version, request, *handlers) : run(request);
   });
 }
 

@@ -332,6 +332,8 @@ std::string_view name(happening what) {
     case happening::timer_recurred: return "timer_recurred";
     case happening::requests_joined: return "requests_joined";
     case happening::steps_finished: return "steps_finished";
+    case happening::awaited_steps_finished: return "awaited_steps_finished";
+    case happening::signals_taken: return "signals_taken";
     case happening::step_repeated: return "step_repeated";
     case happening::grown: return "grown";
     case happening::restored: return "restored";

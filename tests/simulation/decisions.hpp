@@ -93,6 +93,8 @@ enum class happening : std::uint8_t {
   timer_recurred,
   requests_joined,
   steps_finished,
+  awaited_steps_finished,
+  signals_taken,
   step_repeated,
   trailer_bytes,              ///< a record of which contents have gone
   snapshot_advanced,        ///< on one node

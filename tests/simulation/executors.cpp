@@ -56,18 +56,36 @@ void executors::run(const run_bot_turn& order, bots::turn_request request) {
     to_host(where, [=, this, request = std::move(request)] { execute(where, request, dies); });
 }
 
+void executors::run_step(const run_bot_step& order) {
+  const auto found = hosts_.find(order.host);
+  if (found == hosts_.end() || order.request.stop)
+    return;
+  to_host(found->second, [=, this, where = found->second] {
+    const bot_turn_ended ended{where->id, where->runs(order.request)};
+    const bool is_slow = !world_.quiet() && how_.percent(15), dies = !world_.quiet() && how_.percent(3);
+    in_host(where, how_.between(50, is_slow ? slow_turn_max : quick_turn_max), [=, this] {
+      if (dies)
+        return kill(where);
+      to_runner(*where, [=, this] { tell_(ended); });
+    });
+  });
+}
+
+void executors::kill(const host_ptr& where) {
+  where->is_alive = false;
+  to_runner(*where, [=, this] {
+    hosts_.erase(where->id);
+    tell_(bot_host_ended{where->id, "it died"});
+  });
+}
+
 void executors::execute(const host_ptr& where, const bots::turn_request& request, bool dies) {
   where->turns.insert(request.id);
   const bool is_slow = where->node != node_ && !world_.quiet() && how_.percent(5);
   in_host(where, how_.between(50, is_slow ? slow_turn_max : quick_turn_max), [=, this] {
     where->turns.erase(request.id);
-    if (dies) {
-      where->is_alive = false;
-      return to_runner(*where, [=, this] {
-        hosts_.erase(where->id);
-        tell_(bot_host_ended{where->id, "it died"});
-      });
-    }
+    if (dies)
+      return kill(where);
     bot_turn_ended ended{where->id, where->runs(request)};
     ended.result.id = request.id;
     world_.count(where->node == node_ ? happening::turn_on_leader : happening::turn_on_other_node);

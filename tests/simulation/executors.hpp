@@ -21,6 +21,8 @@ public:
   /// Whether the host was on the runner's own node.
   bool stop(std::uint64_t id);
   void run(const run_bot_turn& order, bots::turn_request request);
+  /// A step may be slow or end its process, and it ignores the request to stop.
+  void run_step(const run_bot_step& order);
   void check(const check_bot_host& order);
   void answer_checkpoint(const answer_bot_checkpoint& order);
   /// Failure detection, which now and then is wrong or drains a node. Call it regularly.
@@ -49,6 +51,7 @@ private:
   };
 
   void execute(const host_ptr& where, const bots::turn_request& request, bool dies);
+  void kill(const host_ptr& where);
   void ask_for_checkpoint(const host_ptr& where, bots::turn_request request, const bot_turn_ended& if_declined);
   void receive_result(const host& from, const permalink& actor, bot_turn_ended result);
   void lose_hosts(std::size_t node, bool is_silent);

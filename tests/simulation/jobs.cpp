@@ -9,8 +9,8 @@ using namespace storage;
 namespace {
 
 constexpr std::size_t asked_user = 1;
-constexpr std::array job_verbs{"first", "first", "all",   "all",   "later", "cancel",
-                               "every", "http",  "steps", "steps", "steps"};
+constexpr std::array job_verbs{"first", "first", "all",   "all",   "later", "cancel", "every",
+                               "http",  "steps", "steps", "steps", "runs",  "runs",   "signals"};
 
 /// How notes begin, and what they show.
 constexpr std::pair<std::string_view, happening> counted_notes[] = {
@@ -19,15 +19,17 @@ constexpr std::pair<std::string_view, happening> counted_notes[] = {
     {"answered", happening::question_answered},    {"unanswered", happening::question_timed_out},
     {"work stopped", happening::callee_cancelled}, {"told", happening::tell_arrived},
     {"tick", happening::timer_recurred},           {"fetched", happening::requests_joined},
-    {"steps taken", happening::steps_finished},
+    {"steps taken", happening::steps_finished},    {"runs taken", happening::awaited_steps_finished},
+    {"signalled", happening::signals_taken},
 };
 
 } // namespace
 
 const bots::program& jobs::program(std::string_view) const { return jobs_program(); }
 
-bots::turn_result jobs::run(std::string_view version, bots::turn_request request) {
-  const bool continues = !request.journal.empty() || std::holds_alternative<bots::timer_fired>(request.cause);
+bots::turn_result jobs::run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) {
+  const bool continues =
+      !request.journal.empty() || request.cache || std::holds_alternative<bots::timer_fired>(request.cause);
   const auto run_effect = [this](std::string_view, const std::string& key, const auto& make_body) {
     const auto result = call_service(make_body(key), key);
     if (!result)
@@ -36,8 +38,8 @@ bots::turn_result jobs::run(std::string_view version, bots::turn_request request
   };
   const bool is_broken =
       version.ends_with("broken") && continues && request.actor.starts_with("job/") && request.actor.back() % 3 == 0;
-  auto result = bots::run_turn(program(version), request, run_effect);
-  if (!is_broken || result.begin) // a broken turn fails after its first effect, if it has any
+  auto result = handlers.run(program(version), request, run_effect);
+  if (!is_broken || result.begin || request.step) // a broken turn fails after its first effect, if it has any
     return result;
   bots::turn_result failed;
   failed.outside = result.outside;
@@ -106,6 +108,10 @@ void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const 
     require(has(call + " begins") == has(call + " ends"), "has left " + call + " unfinished");
   require(has("told") == (has("begin") && (verb == "later" || verb == "cancel")), "has lost a tell");
   require(!has("joined") || (has("call 0 ends") && has("call 1 ends")), "has resumed before its calls had ended");
+  for (int number = 0; number < job_signals && verb == "signals"; ++number)
+    require(has("begin") == has("signal " + std::to_string(number)) &&
+                has("begin") == has("other " + std::to_string(number)),
+            "has lost a signal, or the mail that it has overtaken");
   require(!has("refused"), "was refused by a worker");
   const auto actor =
       verb == "ask" ? cast::get().of_workload(1 + user).id() : id_of_actor("job/" + bots::typed_key{id}.encoded());

@@ -5,6 +5,7 @@
 //   no note was written twice
 //   every job has begun and ended, and so has every call that it has started, unless its user was erased
 //   every tell that was not cancelled has run, and only the operator has interrupted a job
+//   every signal was taken by a wait or by its handler, and the mail that it has overtaken has run in order
 //   the rules of outside_service.hpp have held
 
 #include "tests/simulation/outside_service.hpp"
@@ -15,7 +16,7 @@ namespace signet::simulation {
 class jobs final : public workload {
 public:
   explicit jobs(world& in) : workload{in, "jobs"} {}
-  bots::turn_result run(std::string_view version, bots::turn_request request) override;
+  bots::turn_result run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) override;
   std::optional<bots::http_response> serve(const bots::http_wanted& wanted) override;
 
 private:

@@ -142,6 +142,12 @@ public:
   void request(const std::string& name) {
     step_.previous_result = c_.http(name, {.url = std::string{steps_url}, .method = "POST", .body = next(name)}).body;
   }
+  bots::call_answer<> run(const std::string& name) {
+    return c_.run(name, [body = next(name)](const std::string&) { return body; }, {.timeout = 80ms});
+  }
+  void take(const bots::call_answer<>& ended) {
+    step_.previous_result = ended.succeeded() ? ended.result() : "unknown";
+  }
 
 private:
   std::string next(const std::string& name) {
@@ -176,6 +182,80 @@ dialogue take_steps(context& c, const job it) {
   it.note(c, "end");
 }
 
+/// Two sequences of c.run that advance together.
+dialogue await_steps(context& c, const job it) {
+  std::array sides{step_sequence{c, it.id}, step_sequence{c, -it.id}};
+  std::string name = "start";
+  for (int round = 0; round < 4; ++round) {
+    const std::vector steps{sides[0].run(name), sides[1].run(name)};
+    const milliseconds limit{it.short_ms};
+    const auto began = c.now();
+    try {
+      if (round == 1)
+        co_await c.first(steps);
+      else if (round == 2)
+        co_await c.timeout(c.all(steps), limit);
+      else
+        co_await c.all(steps);
+      name = "ship";
+    } catch (const call_failed& failure) {
+      it.expect(c, failure.cancelled || (failure.late && round == 2 && c.now() >= began + limit), "a step has failed");
+      name = failure.late ? "refund" : "withdraw";
+    }
+    sides[0].take(steps[0]);
+    sides[1].take(steps[1]);
+    it.note(c, "round " + std::to_string(round));
+    if (round > 1)
+      sides[0].effect("confirm");
+  }
+  it.note(c, "runs taken");
+  it.note(c, "end");
+}
+
+void note_signal(context& c, Ledger::Reader signal) {
+  job{"signal " + std::to_string(c.key().number())}.note(c, "signal " + std::to_string(signal.getAmount()));
+}
+
+/// Each signal follows other mail, and the last one is delayed.
+void send_signals(context& c, const job& it) {
+  for (int number = 0; number < job_signals; ++number) {
+    auto signal = c.make<Ledger>([&](auto made) { made.setAmount(number); });
+    signal.personal = it.is_personal();
+    c.tell("job", it.id, it.mail("other", number));
+    if (number + 1 < job_signals)
+      c.tell("job", it.id, signal);
+    else
+      c.tell("job", it.id, signal, milliseconds{it.short_ms});
+  }
+}
+
+dialogue await_signals(context& c, const job it) {
+  step_sequence steps{c, it.id};
+  const milliseconds limit{it.pause_ms};
+  auto began = c.now();
+  c.tell("worker", it.shared_worker(0), it.mail("signal", it.short_ms));
+  try {
+    for (std::int64_t newest = -1; newest + 1 < job_signals; began = c.now()) {
+      const auto signal = co_await c.timeout(c.signal<Ledger>(), limit);
+      it.expect(c, std::exchange(newest, signal.getAmount()) < signal.getAmount(), "signals were out of order");
+      note_signal(c, signal);
+      if (newest == 1)
+        steps.effect("approve");
+    }
+    it.note(c, "signalled");
+  } catch (const call_failed& failure) {
+    it.note_failure(c, failure, began + limit, "timed out");
+  }
+  it.note(c, "end");
+}
+
+dialogue count_other_mail(context& c, const job it) {
+  it.expect(c, c.state<Ledger>().getAmount() == it.short_ms, "mail was out of order");
+  c.state<Ledger>().setAmount(it.short_ms + 1);
+  it.note(c, "other " + std::to_string(it.short_ms));
+  co_return;
+}
+
 dialogue ask_user(context& c, const job it) {
   const milliseconds limit{2 * it.pause_ms};
   const auto began = c.now();
@@ -206,7 +286,13 @@ dialogue run_without_waiting(context& c, const job it) {
 
 dialogue run_job(context& c) {
   const job it{c.text()};
+  if (it.verb == "other")
+    return count_other_mail(c, it);
   it.note(c, "begin");
+  if (it.verb == "runs")
+    return await_steps(c, it);
+  if (it.verb == "signals")
+    return await_signals(c, it);
   if (it.verb == "first")
     return wait_for_first(c, it);
   if (it.verb == "steps")
@@ -220,6 +306,8 @@ dialogue serve_as_worker(context& c) {
   const job it{c.text()};
   if (it.verb == "cancelled") {
     it.expect(c, it.is_personal(), "a cancelled tell has run");
+  } else if (it.verb == "signal") {
+    send_signals(c, it);
   } else if (it.verb == "due") {
     it.expect(c, ms_of(c.now()) >= it.short_ms, "a delayed tell was early");
     it.note(c, "told");
@@ -247,6 +335,7 @@ public:
     actor_kind("worker").on_text([](context& c) { return serve_as_worker(c); });
     auto& kind = actor_kind("job");
     kind.on_text([](context& c) { return run_job(c); });
+    kind.on<Ledger>(note_signal);
     kind.on_timer("tick", [](context& c) { count_tick(c); });
     kind.attempts(3);
     kind.retry_for(1h);

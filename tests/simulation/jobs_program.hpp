@@ -25,6 +25,8 @@ inline constexpr std::int64_t job_hour_ms = 3'600'000;
 
 inline constexpr std::string_view steps_url = "https://steps.invalid/";
 
+inline constexpr int job_signals = 4; ///< of each job with the verb "signals"
+
 const bots::program& jobs_program();
 
 } // namespace signet::simulation

@@ -56,9 +56,9 @@ std::set<std::string> read_holds(const read_txn& txn, const std::string& item) {
 
 const bots::program& shop::program(std::string_view) const { return shop_program(); }
 
-bots::turn_result shop::run(std::string_view version, bots::turn_request request) {
+bots::turn_result shop::run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) {
   request.config["payment_window_ms"] = payment_window_ms;
-  auto result = bots::run_turn(program(version), request);
+  auto result = handlers.run(program(version), request, {});
   if (result.error || result.read || result.http || result.begin)
     return result;
   if (version.ends_with("broken") && !request.journal.empty() && !result.messages.empty() &&

@@ -15,7 +15,7 @@ namespace signet::simulation {
 class shop final : public workload {
 public:
   explicit shop(world& in) : workload{in, "shop"} {}
-  bots::turn_result run(std::string_view version, bots::turn_request request) override;
+  bots::turn_result run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) override;
 
 private:
   struct order {

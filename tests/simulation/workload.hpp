@@ -4,7 +4,7 @@
 // checks. For all of them, no mail, journal, pin, timer or dead letter may be left at the end.
 
 #include "actors/requests/bot_query.hpp"
-#include "signet/bot.hpp"
+#include "handler_store.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace signet::simulation {
@@ -20,7 +20,8 @@ public:
 
   /// One run of the program. The versions are "1", "2", "1 broken" and "2 broken". A broken one fails some turns with
   /// the error "a bug".
-  virtual bots::turn_result run(std::string_view version, bots::turn_request request) = 0;
+  virtual bots::turn_result run(std::string_view version, bots::turn_request request,
+                                bots::handler_store& handlers) = 0;
   /// The HTTP service, which returns the body of the request. Nothing: it fails, before or after it has acted.
   virtual std::optional<bots::http_response> serve(const bots::http_wanted& wanted);
   /// Runs a query that reads no rows.

@@ -61,7 +61,7 @@ std::string readable_key(std::string_view encoded) {
     if (const auto whole = number_in_key(part))
       out += "#" + *whole;
     else
-      for (const char c : part)
+      for (const char c : part.substr(0, part.find('\x1F'))) // this marks a text of twenty digits
         out.append(c == ',' || c == '#' || c == '\\' ? "\\" : "").push_back(c);
     out += end == encoded.size() ? "" : encoded[end] == '/' ? "/" : ",";
   }
@@ -136,6 +136,8 @@ std::string meaning_of(const admin::bots::timer& timer, const admin::bots::conve
     return "repeats: " + *timer.repeats;
   if (timer.name == "signet:cancel")
     return "a cancellation is pending";
+  if (timer.name == "signet:step")
+    return "the current or next attempt of a step";
   if (timer.name == "signet:ask")
     return "the timeout of a question";
   return timer.name == bots::call_timer && of.invocation && !of.calls ? "the handler resumes then at the latest" : "";
@@ -147,6 +149,14 @@ void show_wait(const admin::bots::conversation_state& what, const std::string& a
     callees.push_back(*what.calls);
   for (const auto& callee : callees)
     std::cout << "  waits for the answer of " << harmless(readable_key(callee)) << "\n";
+  const auto signals = what.invocation ? what.invocation->signals : omitted_if_empty<std::string>{};
+  for (const auto& type : signals)
+    std::cout << "  waits for a signal of type " << harmless(type) << "\n";
+  const auto steps = std::ranges::count(what.timers, "signet:step", &admin::bots::timer::name);
+  if (steps > 0)
+    std::cout << "  waits for " << (steps == 1 ? "a step" : "steps") << "; `signet bot tail` shows failed attempts\n";
+  if (steps > 0 || !signals.empty())
+    return;
   if (callees.empty() && awaited == of_bots::awaits_group)
     std::cout << "  waits for the end of a sleep, or for the first of several calls\n";
   else if (callees.empty() && !awaited.empty())

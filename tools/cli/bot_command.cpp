@@ -92,7 +92,7 @@ void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
       std::cout << "  steps in its journal: " << steps << "; they have taken effect"
                 << (each.can_retry ? ", and a retry does not repeat them" : "") << "\n";
     for (const auto& awaited : each.awaited)
-      std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a sleep or a group of calls"
+      std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a step, a signal, a sleep or a group of calls"
                                         : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0)))) << "\n";
     if (const auto trace = each.trace; !trace.empty())
       std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";

@@ -94,7 +94,6 @@ void bot_hosts::run(std::uint64_t host, turn_in_progress what, loaded_conversati
                 !has_reduced_limits(host)};
   work.is_queued = here.turns.size() >= here.program.parallel;
   work.expected_ms = expected_ms(where);
-  here.expected_ms += work.expected_ms;
   queue_.start_run(what, where);
   const bool has_lost_rows = drop_erased_rows(context_.reads, what);
   const bool has_same_inputs = std::exchange(what.changes, context_.changes) == context_.changes && !has_lost_rows;
@@ -104,8 +103,11 @@ void bot_hosts::run(std::uint64_t host, turn_in_progress what, loaded_conversati
   order.host = host;
   order.id = what.id;
   order.cpu_ms_max = has_reduced_limits(host) ? limits_.reduced_cpu_ms() : 0;
-  if (what.turn.marks.resumes)
-    order.journal = what.inputs->journal.steps;
+  if (!add_journal(queue_, what, order)) {
+    where.state.end_run();
+    return queue_.enqueue(user, where);
+  }
+  here.expected_ms += work.expected_ms;
   context_.orders.emplace_back(std::move(order));
   const auto id = what.id;
   work.begun = std::move(what);
@@ -150,6 +152,10 @@ void bot_hosts::on(bot_turn_ended&& event) {
   if (is_ended_by_erasure(context_, queue_, *found, begun))
     return queue_.enqueue(turn.user, *found);
 
+  if (event.result.needs_journal && begun.is_from_cache)
+    return run(event.host, std::move(begun), *found);
+  if (event.result.needs_journal)
+    event.result.error = "it asks for a journal that its request has not omitted";
   if (!event.result.error)
     event.result.error = judge_result(event.result);
   if (!event.result.error) {
@@ -219,7 +225,7 @@ void bot_hosts::preempt_isolated_turn() {
       waits->ahead.attempts > 0)
     return;
   at_work->isolation = loaded_conversation::isolation_level::preempted;
-  context_.orders.push_back(stop_bot_host{isolation_host_});
+  stop_host(isolation_host_);
   lose_host(isolation_host_, {}, fault::none);
 }
 
@@ -239,8 +245,13 @@ void bot_hosts::end_overdue_turns() {
   }
 }
 
-void bot_hosts::end_overdue_host(std::uint64_t id) {
+void bot_hosts::stop_host(std::uint64_t id) {
   context_.orders.push_back(stop_bot_host{id});
+  queue_.cache().forget_host(id);
+}
+
+void bot_hosts::end_overdue_host(std::uint64_t id) {
+  stop_host(id);
   lose_host(id, "it took longer than " + std::to_string(hosts_.at(id).program.turn_timeout_ms) + " ms", fault::overdue);
 }
 
@@ -264,7 +275,7 @@ void bot_hosts::step() {
     const auto& [id, here] = each;
     const bool over = here.turns.empty() && id != isolation_host_ && !here.is_pinned && id != nodes_.at(here.node).main;
     if (over)
-      context_.orders.push_back(stop_bot_host{id});
+      stop_host(id);
     return over;
   });
   for (auto& [name, each] : nodes_)
@@ -302,6 +313,7 @@ void bot_hosts::delay_next_host(const host& lost, const std::string& why, fault 
 /// A program that does not even start has no turn to blame: it would make a dead letter of everybody's message.
 void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose) {
   const auto lost = std::move(hosts_.extract(id).mapped());
+  queue_.cache().forget_host(id);
   const auto& turns = lost.turns;
   if (auto& main = nodes_.at(lost.node).main; main == id)
     main = 0;
@@ -357,7 +369,7 @@ steady_ms bot_hosts::next_step() const {
 
 void bot_hosts::stop_all() {
   for (const auto& [id, each] : hosts_)
-    context_.orders.push_back(stop_bot_host{id});
+    stop_host(id);
   hosts_.clear();
   requests_.forget();
   pinned_.clear();

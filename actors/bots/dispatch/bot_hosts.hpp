@@ -91,6 +91,7 @@ private:
 
   void preempt_isolated_turn();
   void end_overdue_turns();
+  void stop_host(std::uint64_t id);
   void end_overdue_host(std::uint64_t id);
   std::uint64_t start_host(log_index release, bool is_isolated, const std::string& node);
   enum class fault : std::uint8_t { none, unknown, overdue, of_the_program, of_the_node };
@@ -111,6 +112,7 @@ private:
   bool takes_more(const host& where) const;
   const ready_host& home_of(const permalink& user) const;
   std::uint64_t host_with_free_slot() const;
+  std::uint64_t prefer_cached_host(std::uint64_t chosen, const turn_in_progress& what) const;
   bool is_ready(std::uint64_t host) const;
   const std::string& node_for_extra_hosts() const;
   bool is_retired(const host& what) const { return !nodes_.at(what.node).is_available; }

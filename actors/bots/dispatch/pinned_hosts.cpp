@@ -11,7 +11,7 @@ void bot_hosts::run_pinned_turns() {
       const auto id = std::exchange(pinned.host, 0);
       hosts_.at(id).is_pinned = false;
       if (hosts_.at(id).turns.empty() && hosts_.erase(id) > 0)
-        context_.orders.push_back(stop_bot_host{id});
+        stop_host(id);
     }
     if (pinned.host == 0 && !pinned.waiting.empty() && pinned.start_at <= context_.now.steady) {
       pinned.host = start_host(release, is_isolated, node_for_extra_hosts());
@@ -29,7 +29,7 @@ void bot_hosts::run_pinned_turns() {
       continue;
     }
     if (hosts_.erase(pinned.host) > 0)
-      context_.orders.push_back(stop_bot_host{pinned.host});
+      stop_host(pinned.host);
     next = pinned_.erase(next);
   }
 }

@@ -34,7 +34,7 @@ void bot_hosts::on(bot_nodes&& event) {
 void bot_hosts::on(bot_host_lost&& event) {
   if (!hosts_.contains(event.host))
     return;
-  context_.orders.push_back(stop_bot_host{event.host});
+  stop_host(event.host);
   lose_host(event.host, event.why, fault::of_the_node);
 }
 
@@ -102,6 +102,15 @@ std::uint64_t bot_hosts::host_with_free_slot() const {
   const auto& least =
       *std::ranges::min_element(ready_hosts_, {}, [](const ready_host& each) { return each.state->turns.size(); });
   return least.state->turns.size() < least.state->program.parallel ? least.id : 0;
+}
+
+std::uint64_t bot_hosts::prefer_cached_host(std::uint64_t chosen, const turn_in_progress& what) const {
+  if (!what.turn.marks.resumes || hosts_.at(chosen).is_isolated || use_files_.contains(what.turn.user))
+    return chosen;
+  const auto* cached = queue_.cache().find(what.turn.user, what.inputs->invocation->id);
+  const bool is_usable = cached != nullptr && cached->seen >= long_journal &&
+                         std::ranges::count(ready_hosts_, cached->host, &ready_host::id) > 0;
+  return is_usable ? cached->host : chosen;
 }
 
 bool bot_hosts::is_ready(std::uint64_t host) const { return host != 0 && hosts_.at(host).ready; }

@@ -128,7 +128,9 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   if (start.what == is_rejected && turn.cause.letter == 0) {
     if (const auto call = find_caller(*what.inputs))
       refuse_caller(context_, *call, bots::erased_call_sentence, turn);
-    if (interrupts_wait(turn.cause))
+    if (const auto& call = what.inputs->receipt)
+      refuse_caller(context_, *call, bots::erased_call_sentence, turn);
+    if (is_tell_or_call(turn.cause) ? where.party.calling.has_value() : interrupts_wait(turn.cause))
       turn.timers.push_back({std::string{deadline_timer}, {}, {}});
   }
   queue_.reject_turn(std::move(turn), start.error);
@@ -154,6 +156,7 @@ void bot_hosts::dispatch(std::uint64_t host, turn_in_progress what, loaded_conve
   if (!what.inputs)
     load_inputs(context_, queue_, where, what);
   choose_release(context_, where, what);
+  host = prefer_cached_host(host, what);
   if (what.turn.release == hosts_.at(host).release)
     return run(host, std::move(what), where);
   queue_.start_run(what, where);

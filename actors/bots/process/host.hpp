@@ -35,6 +35,8 @@ struct host_listener {
   std::function<void(std::chrono::milliseconds)> starting{};
   /// A running turn has finished the effects in `outside`, and waits for answer_checkpoint(). Empty: turns ask with their results.
   std::function<void(bots::turn_result)> checkpoint{};
+  /// The process should be replaced. Empty: the host replaces it when its turns have ended, and holds new ones back until then.
+  std::function<void()> outdated{};
 };
 
 class bot_host {
@@ -62,7 +64,7 @@ struct host_program {
 /// Never fails here: what goes wrong comes as `ended`.
 std::unique_ptr<bot_host> start_process_host(host_program program, host_listener listener);
 
-/// Its turns run within run(). `bot` outlives the host.
+/// Its turns run within run(), and each step runs on a thread of its own. `bot` outlives the host.
 std::unique_ptr<bot_host> start_trusted_host(const trusted_bot& bot, host_listener listener);
 
 } // namespace signet

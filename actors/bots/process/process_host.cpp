@@ -372,7 +372,8 @@ private:
     std::uint64_t count = 0;
     [[maybe_unused]] auto n = ::read(alarm_.get(), &count, sizeof count);
     send_checkpoint_answers();
-    is_outdated_ = is_outdated_ || (program_.manifest.network && name_files_ != name_files_now());
+    if (program_.manifest.network && name_files_ != name_files_now())
+      mark_outdated();
     if (is_outdated_)
       return;
     std::deque<turn> news;
@@ -391,7 +392,9 @@ private:
       }
       request.state = {};  // what a result refers to stays
       const auto id = request.id;
-      open_.emplace(id, turn{std::move(request), cpu_max});
+      request.journal = {};
+      if (!request.stop)
+        open_.emplace(id, turn{std::move(request), cpu_max});
     }
   }
 
@@ -514,8 +517,16 @@ private:
     if (limit.empty())
       return;
     error += "; " + limit;
-    if (!std::exchange(is_outdated_, true))
+    if (!is_outdated_)
       say("(the node replaces this process, because it has reached a limit)");
+    mark_outdated();
+  }
+
+  void mark_outdated() {
+    if (listener_.outdated)
+      listener_.outdated();
+    else
+      is_outdated_ = true;
   }
 
   /// Standard output carries results too, so it cannot be made to wait as standard error does.
@@ -597,27 +608,10 @@ private:
   std::thread thread_;
 };
 
-class trusted_host final : public bot_host {
-public:
-  trusted_host(const trusted_bot& bot, host_listener listener) : bot_{bot}, listener_{std::move(listener)} { listener_.ready(); }
-  void run(bots::turn_request request, std::chrono::milliseconds) override {
-    listener_.turn_ended(bot_.run(request), {});
-    if (listener_.results_ended)
-      listener_.results_ended();
-  }
-
-private:
-  const trusted_bot& bot_;
-  const host_listener listener_;
-};
-
 } // namespace
 
 std::unique_ptr<bot_host> start_process_host(host_program program, host_listener listener) {
   return std::make_unique<process_host>(std::move(program), std::move(listener));
-}
-std::unique_ptr<bot_host> start_trusted_host(const trusted_bot& bot, host_listener listener) {
-  return std::make_unique<trusted_host>(bot, std::move(listener));
 }
 
 } // namespace signet

@@ -1,8 +1,12 @@
 #include "actors/bots/records/journal.hpp"
 
+#include "actor_json.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/labels.hpp"
+#include "signet/turn_json.hpp"
+
+#include <cassert>
 
 namespace signet {
 namespace {
@@ -25,6 +29,8 @@ struct stored_step {
   std::vector<bots::table_row> rows{};
   permalink about{};
   std::uint64_t delay_ms = 0;
+  std::size_t parts = 0;
+  bool lacks_part = false;
 };
 
 bots::table_row decode_read_row(bytes_view raw) {
@@ -37,7 +43,8 @@ bots::table_row decode_read_row(bytes_view raw) {
 bool add_step(stored_step stored, journal& to) {
   storage::reader in{stored.main};
   to.path = text_field(in);
-  to.last_number = in.u64();
+  if (const auto number = in.u64(); std::exchange(to.last_number, number) != number)
+    to.wait = to.length() + 1;
   auto& step = to.steps.emplace_back();
   step.awaits = text_field(in);
   step.fingerprint = text_field(in);
@@ -48,18 +55,36 @@ bool add_step(stored_step stored, journal& to) {
   to.about = stored.about;
   to.delay_ms = stored.delay_ms;
   to.size_bytes += bots::size_of(step);
-  return in.good();
+  return in.good() && !stored.lacks_part;
+}
+
+void add_part_rows(bytes_view raw, const permalink& about, const std::string& prefix, std::size_t& number,
+                   std::vector<bot_row_change>& into) {
+  while (!raw.empty()) {
+    const auto part = raw.first(std::min(bots::row_bytes_max, raw.size()));
+    into.push_back({prefix + 'm' + place_text(number++), about, {false, to_bytes(part)}});
+    raw = raw.subspan(part.size());
+  }
+}
+
+/// Where the mail is in the JSON text of a request.
+std::pair<std::size_t, std::size_t> find_mail_in(const std::string& request) {
+  const auto mail = bots::mail_to_json(std::get<bots::actor_mail>(bots::read_request(request).cause)).dump();
+  const auto at = request.rfind(mail);
+  assert(at != std::string::npos);
+  return {at, mail.size()};
 }
 
 } // namespace
 
-journal load_journal(const storage::invocation_row& invocation, const row_scan& rows) {
-  journal out;
+journal load_journal(const storage::invocation_row& invocation, const row_scan& rows, std::size_t first) {
+  journal out{.skipped = first};
   std::vector<stored_step> stored;
   const auto prefix = journal_prefix(invocation.id);
   std::string step;
-  rows(prefix, [&](bot_row_change row) {
-    if (!row.key.starts_with(prefix))
+  const auto end = prefix + place_text(invocation.steps);
+  rows(first == 0 ? prefix : prefix + place_text(first), [&](bot_row_change row) {
+    if (row.key >= end)
       return false;
     if (row.key == prefix) {
       storage::reader in{row.value.data};
@@ -80,13 +105,24 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
     } else {
       append(stored.back().main, row.value.data);
       stored.back().about = row.about;
+      stored.back().lacks_part |= !row.key.ends_with(place_text(stored.back().parts++));
     }
     return true;
   });
   out.steps.reserve(stored.size());
-  if (stored.size() != invocation.steps ||
+  if (first + stored.size() != invocation.steps ||
       !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), out); }))
     out.steps.clear();
+  return out;
+}
+
+bool has_journal(std::uint64_t invocation, const row_scan& rows) {
+  const auto prefix = journal_prefix(invocation);
+  bool out = false;
+  rows(prefix, [&](const bot_row_change& row) {
+    out = row.key.starts_with(prefix);
+    return false;
+  });
   return out;
 }
 
@@ -100,10 +136,16 @@ void add_step_rows(const bots::journal_step& step, const step_place& place, std:
   main.push_back(step.has_state ? 1 : 0);
   append_u32(main, static_cast<std::uint32_t>(step.rows.size()));
   append(main, as_bytes(step.request));
-  for (std::size_t at = 0; at < main.size(); at += bots::row_bytes_max) {
-    const auto part = bytes_view{main}.subspan(at, std::min(bots::row_bytes_max, main.size() - at));
-    into.push_back({prefix + 'm' + place_text(at / bots::row_bytes_max), place.about, {false, to_bytes(part)}});
+  bytes_view rest = main;
+  std::size_t parts = 0;
+  if (!place.signal_about.is_zero()) {
+    const auto [at, size] = find_mail_in(step.request);
+    const auto before = main.size() - step.request.size() + at;
+    add_part_rows(rest.first(before), place.about, prefix, parts, into);
+    add_part_rows(rest.subspan(before, size), place.signal_about, prefix, parts, into);
+    rest = rest.subspan(before + size);
   }
+  add_part_rows(rest, place.about, prefix, parts, into);
   if (place.delay_ms > 0)
     into.push_back(delay_row(prefix, place.about, place.delay_ms));
   for (std::size_t number = 0; const auto& row : step.rows) {

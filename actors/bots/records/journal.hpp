@@ -4,7 +4,7 @@
 //
 //   PREFIX                 who has started this invocation by mail. It is about nobody, so a caller can be refused
 //                          after an erasure
-//   PREFIX STEP m PART     the step, in parts that fit a row
+//   PREFIX STEP m PART     the step, in parts that fit a row. A signal from another person has parts of its own
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //   PREFIX STEP w          the delay of its wait, from feature level 4 on
 //
@@ -38,8 +38,14 @@ struct journal {
   std::optional<invocation_origin> origin{};
   std::size_t size_bytes = 0;
   std::uint64_t delay_ms = 0; ///< of the last step
+  std::size_t skipped = 0;    ///< steps that precede `steps` and were not read
+  std::size_t wait = 0;       ///< its length when the last wait began
+  std::size_t length() const { return skipped + steps.size(); }
 };
-journal load_journal(const storage::invocation_row& invocation, const row_scan& rows);
+/// Reads the steps from `first` up to `invocation.steps`. The origin and the totals need all of them.
+journal load_journal(const storage::invocation_row& invocation, const row_scan& rows, std::size_t first = 0);
+/// Whether any row of it is left.
+bool has_journal(std::uint64_t invocation, const row_scan& rows);
 
 struct step_place {
   std::uint64_t invocation = 0, turn = 0;
@@ -47,6 +53,7 @@ struct step_place {
   std::string path;
   permalink about;
   std::uint64_t delay_ms = 0;
+  permalink signal_about{}; ///< the person of the mail in this step, if that is not `about`
 };
 void add_step_rows(const bots::journal_step& step, const step_place& place, std::vector<bot_row_change>& into);
 bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin);

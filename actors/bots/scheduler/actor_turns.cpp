@@ -78,6 +78,16 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
           .reply_to = content.reply_to};
 }
 
+void answer_for_program(scheduler_context& context, const bots::actor_mail& answer, bot_turn& turn) {
+  const auto bot =
+      answer.bot.empty() ? context.standing.id : context.reads.bot_named(answer.bot).value_or(bot_standing{}).id;
+  if (!bot.is_zero())
+    turn.mail.push_back({bot,
+                         answer.actor,
+                         {static_cast<mail_head::kind>(answer.kind), answer.call},
+                         encode_mail({answer.type, answer.body})});
+}
+
 /// See delay_row.
 std::uint64_t delay_of(const scheduler_context& context, const turn_in_progress& of, const bots::turn_result& result) {
   if (result.journal && result.journal->continues)
@@ -120,6 +130,8 @@ public:
       }
       out.content = encode_mail(content);
     }
+    if (inputs_.receipt)
+      answer_for_program(context_, *inputs_.receipt, turn_);
     return std::nullopt;
   }
 
@@ -174,7 +186,17 @@ public:
     return std::nullopt;
   }
 
+  /// Call it when the turn is certain to end with this result.
+  void cache_handler() {
+    if (turn_.marks.journal == journal_change::suspends && result_.journal->resumable)
+      queue_.cache().keep(turn_.user, invocation_id(), of_.host, of_.cache_key, std::move(journal_after_));
+    else if (turn_.marks.journal == journal_change::suspends)
+      queue_.cache().erase(turn_.user);
+  }
+
 private:
+  std::uint64_t invocation_id() const { return turn_.marks.resumes ? inputs_.invocation->id : turn_.number; }
+
   permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
 
   wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
@@ -194,7 +216,11 @@ private:
     const auto name = mail.cancels     ? std::string{"cancel"}
                       : mail.answers() ? std::string{"answer"}
                                        : mail.bot + "/" + mail.actor + "\n" + mail.type;
-    content.id = extend_path(path(), name + "\n" + std::to_string(sent_[name]++));
+    // All turns that continue a group have the same path, but its calls to one actor differ in their numbers.
+    const bool is_later_member = result_.journal && result_.journal->continues && mail.kind == bots::mail_kind::call;
+    const auto place = is_later_member ? "member " + std::to_string(mail.call / bots::call_member_step)
+                                       : std::to_string(sent_[name]++);
+    content.id = extend_path(path(), name + "\n" + place);
     content.due = mail.due;
     content.cancels = mail.cancels;
     if (mail.cancels) { // no erasure may empty it, because it would then look like an answer
@@ -234,29 +260,53 @@ private:
     const auto step = bots::make_step(context_.reads.request_for(order_for(context_, where_, of_)), result_);
     const journal none;
     const auto& before = turn_.marks.resumes ? inputs_.journal : none;
-    if (auto excess = bots::judge_journal_size(before.size_bytes + bots::size_of(step)))
+    const auto size_bytes = before.size_bytes + bots::size_of(step);
+    if (auto excess = bots::judge_journal_size(size_bytes, result_.journal->resumable))
       return excess;
     const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
-    const auto person =
-        !before.about.is_zero() ? before.about : about(came != nullptr && came->personal ? came->about : permalink{});
-    const auto id = turn_.marks.resumes ? inputs_.invocation->id : turn_.number;
-    if (came != nullptr && !came->answers())
-      turn_.rows.push_back(origin_row(id, {*came, inputs_.sent_at}));
-    else if (came != nullptr && came->cancels && before.origin) // no second cancellation interrupts the compensation
-      turn_.rows.push_back(origin_row(id, {before.origin->mail, before.origin->place, true}));
+    const auto sender = about(came != nullptr && came->personal ? came->about : permalink{});
     // The answers within a group leave its path as it is, so their number and order change no idempotency key.
     const bool continues = result_.journal->continues;
+    auto& after = journal_after_ = {.steps = {{{}, step.awaits, {}}},
+                                    .path = continues ? before.path : path(),
+                                    .last_number = continues ? before.last_number : turn_.number,
+                                    .about = before.about.is_zero() ? sender : before.about,
+                                    .origin = before.origin,
+                                    .size_bytes = size_bytes,
+                                    .delay_ms = delay_ms_,
+                                    .skipped = before.length(),
+                                    .wait = continues ? before.wait : before.length() + 1};
+    if (came != nullptr)
+      add_origin(*came);
+    const auto signal_about = is_tell_or_call(turn_.cause) && sender != after.about ? sender : permalink{};
     add_step_rows(step,
-                  {id, continues ? before.last_number : turn_.number, before.steps.size(),
-                   continues ? before.path : path(), person, delay_ms_},
+                  {invocation_id(), after.last_number, after.skipped, after.path, after.about, delay_ms_, signal_about},
                   turn_.rows);
-    if (const auto wait = bots::suspension_of(result_); wait.blocks)
+    add_timers_of_wait();
+    turn_.marks.journal = journal_change::suspends;
+    return std::nullopt;
+  }
+
+  void add_origin(const bots::actor_mail& came) {
+    auto& origin = journal_after_.origin;
+    if (!came.answers())
+      origin = {{came.kind, came.bot, came.actor, came.call}, inputs_.sent_at};
+    else if (came.cancels && origin) // no second cancellation interrupts the compensation
+      origin->was_cancelled = true;
+    else
+      return;
+    turn_.rows.push_back(origin_row(invocation_id(), *origin));
+  }
+
+  void add_timers_of_wait() {
+    const auto began = static_cast<std::uint32_t>(journal_after_.wait);
+    if (const auto wait = bots::suspension_of(result_, began); wait.blocks)
       turn_.timers.push_back({std::string{deadline_timer}, delayed(wait.deadline), to_bytes(as_bytes(wait.callees))});
     else if (value(wait.deadline) != 0)
       turn_.timers.push_back(
           {std::string{ask_timer}, delayed(wait.deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
-    turn_.marks.journal = journal_change::suspends;
-    return std::nullopt;
+    for (const auto& wanted : result_.journal->steps)
+      turn_.timers.push_back(attempt_timer({invocation_id(), began, wanted.index}, {{wanted}}, context_.now.wall));
   }
 
   scheduler_context& context_;
@@ -268,6 +318,7 @@ private:
   bot_turn& turn_;
   std::uint64_t delay_ms_;
   std::string path_;
+  journal journal_after_;                   // its only step has no request
   std::map<std::string, std::size_t> sent_; // by address and type
 };
 
@@ -337,11 +388,7 @@ bool has_acted_outside(const bot_turn& turn) {
 
 void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence,
                    bot_turn& turn) {
-  const auto bot =
-      call.bot.empty() ? context.standing.id : context.reads.bot_named(call.bot).value_or(bot_standing{}).id;
-  if (!bot.is_zero())
-    turn.mail.push_back(
-        {bot, call.actor, {mail_head::kind::refusal, call.call}, encode_mail({"text", to_bytes(as_bytes(sentence))})});
+  answer_for_program(context, bots::refusal_of(call, sentence), turn);
 }
 
 std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
@@ -355,6 +402,8 @@ std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_want
 
 std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
                                        const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
+  if (result.journal && result.journal->resumable && !context.has_checkpoints)
+    return "steps, signals, c.tell_many and groups of more than 100 need cluster feature level 4; finish the upgrade";
   if (result.journal && !context.has_journals)
     return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
@@ -386,7 +435,10 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
     return std::nullopt;
   if (!context.has_journals && context.reads.level() == level_first)
     return "actors and tables need all nodes of the cluster at this release; finish the upgrade";
-  return judge_size(turn, result.messages);
+  auto excess = judge_size(turn, result.messages);
+  if (!excess)
+    writer.cache_handler();
+  return excess;
 }
 
 } // namespace signet

@@ -1,6 +1,7 @@
 #pragma once
 // Mail and rows on their way between a program and the log.
 
+#include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/conversation_queue.hpp"
 #include "storage/tables/tables.hpp"
@@ -31,8 +32,14 @@ bool has_acted_outside(const bot_turn& turn);
 void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn);
 /// Of the payload of ask_timer or cancel_timer.
 std::uint64_t number_in(bytes_view payload);
+/// Such a cause resumes a handler only as a signal.
+inline bool is_tell_or_call(const bot_cause& cause) {
+  return (cause.what == bot_cause::kind::mail && !cause.mail.answers) || is_delayed_tell(cause.timer);
+}
 /// Whether this cause resumes a wait, although it is not the timer for the deadline. Its turn must remove that timer.
-inline bool interrupts_wait(const bot_cause& cause) { return cause.mail.answers || cause.timer == cancel_timer; }
+inline bool interrupts_wait(const bot_cause& cause) {
+  return cause.mail.answers || cause.timer == cancel_timer || is_step_outcome(cause.timer) || is_tell_or_call(cause);
+}
 
 // These say why the turn has failed; nothing: it has not.
 /// Adds a range to those that the turn has read.

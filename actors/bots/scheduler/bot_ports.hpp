@@ -166,11 +166,13 @@ struct bot_host_checked {
 struct bot_drains {};
 /// Its oldest turn has used more CPU time than run_bot_turn allowed.
 struct bot_host_overdrawn { std::uint64_t host = 0; };
+/// A host for steps has reached a limit, or can no longer look up names.
+struct bot_host_outdated { std::uint64_t host = 0; };
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
                                bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
-                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked>;
+                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked, bot_host_outdated>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 
@@ -181,6 +183,7 @@ struct start_bot_host {
   log_index release{};
   bool suspects = false;  ///< it gets the turns of those who may have taken a process down
   std::string node{};     ///< empty: this one
+  bool runs_steps = false;
 };
 /// A turn on another node is overdue, but that node may be the slow one. bot_host_checked; without it the host counts as lost.
 struct check_bot_host { std::uint64_t host = 0, id = 0; };
@@ -208,18 +211,21 @@ struct run_bot_turn {
   std::vector<bots::journal_step> journal{};
   bool has_checkpoints = false;
   std::vector<bots::http_wanted> sent{};
+  std::optional<bots::handler_cache_order> cache{};
 };
+/// Runs a step in a host on this node, with the same events as a turn, or stops one. The request lacks only the settings.
+struct run_bot_step { std::uint64_t host = 0; bots::turn_request request; };
 /// Unless the results are durable, the run must end without acting further.
 struct answer_bot_checkpoint { std::uint64_t host = 0, id = 0; bool is_durable = false; };
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {
-  std::string_view event;  ///< turn_failed, dead_letter, outage, never_rests, deadlock, message_deleted
+  std::string_view event;  ///< turn_failed, step_failed, dead_letter, outage, never_rests, deadlock, message_deleted
   std::string actor, sentence, trace{};
   std::uint32_t attempt = 0;
 };
 /// One at a time: another one is earlier, and replaces it. The tick may come before its time.
 struct wake_bot_at { steady_ms at{}; };
 using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, check_bot_host, run_bot_turn, fetch_for_bot,
-                               tell_of_bot, wake_bot_at, answer_bot_checkpoint>;
+                               tell_of_bot, wake_bot_at, answer_bot_checkpoint, run_bot_step>;
 
 } // namespace signet

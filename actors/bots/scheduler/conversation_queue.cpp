@@ -3,6 +3,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/recurring_timers.hpp"
+#include "actors/bots/scheduler/signals.hpp"
 #include "storage/views/bots.hpp"
 
 #include <algorithm>
@@ -53,6 +54,15 @@ void conversation_queue::forget() {
   unwritten_.clear();
   finder_.clear();
   retries_.clear();
+  steps_.clear();
+  cache_.clear();
+}
+
+/// work_finder then finds the durable ones again.
+void conversation_queue::reset_steps() {
+  steps_.clear();
+  for (const auto& each : ended())
+    steps_.follow_ended(each.turn);
 }
 
 /// After a deployment or an order of the operator. Running turns finish and count, and the order applies to later ones.
@@ -71,6 +81,8 @@ void conversation_queue::look_again(bool same_release) {
     storage::move_on(conversations_.at(each.turn.user).ahead, each.turn);
   for (auto& [user, each] : conversations_)
     each.follow_orders(context_.reads.party(context_.standing.id, user).work);
+  cache_.clear(); // a cached handler would miss new settings, and keep what was erased
+  reset_steps();
   finder_.search_all();
   for (const auto& user : isolated) {
     find_or_load(user).isolate();
@@ -131,6 +143,8 @@ loaded_conversation& conversation_queue::reload(const permalink& user, std::size
   for (const auto& each : ended())
     if (each.turn.user == user)
       out.follow_turn(context_, each.turn);
+  cache_.erase(user);
+  reset_steps();
   finder_.search_tasks();
   return out;
 }
@@ -142,12 +156,33 @@ void conversation_queue::unload(conversation_map::iterator at) {
 }
 
 void conversation_queue::add_task(const permalink& user, bot_cause cause) {
-  tasks_.insert_task(user, find_or_load(user), std::move(cause));
+  auto& to = find_or_load(user);
+  if (is_timer(cause) && is_step_timer(cause.timer))
+    steps_.add(user, cause.timer, cause.due);
+  else
+    tasks_.insert_task(user, to, std::move(cause));
   update(user);
+}
+
+/// Answers and cancellations come first, and the deadline comes last.
+std::optional<bot_cause> conversation_queue::find_resumption(const permalink& user, loaded_conversation& what) {
+  if (!what.party.calling || what.is_bound() || what.state.is_running() || !what.takes_answers(context_))
+    return std::nullopt;
+  if (!what.tasks.empty() && what.ends_call(what.tasks.front()) && what.tasks.front().timer != deadline_timer)
+    return std::nullopt;
+  auto outcome = steps_.next_outcome(user, what);
+  return outcome ? outcome : find_signal(context_, *this, user, what);
+}
+
+/// Whether it would soon be loaded again, or has too much to read again each time.
+bool conversation_queue::is_worth_keeping(const permalink& user, const loaded_conversation& blocked) const {
+  return std::max(blocked.timers.size(), blocked.cursors.signal.skipped) > context_.rules.tasks_read ||
+         (!steps_.of(user).empty() && steps_.conversations() < context_.rules.conversations_max);
 }
 
 void conversation_queue::enqueue(const permalink& user, loaded_conversation& what) {
   tasks_.refill(user, what, finder_.recover_unread_tasks(what));
+  what.resumption = find_resumption(user, what);
   if (!what.may_run(context_))
     return;
   what.state.enqueue();
@@ -178,7 +213,7 @@ void conversation_queue::update(const permalink& user) {
     return;
   const bool is_blocked =
       what.party.calling && !what.is_bound() && (nothing_to_do || !what.ends_call(what.tasks.front()));
-  if (is_blocked && what.timers.size() > context_.rules.tasks_read) // too many to read again after each call
+  if (is_blocked && is_worth_keeping(user, what))
     return finder_.stop_counting(what);
   if (is_blocked)
     finder_.note_unread_tasks(user, what);
@@ -188,6 +223,8 @@ void conversation_queue::update(const permalink& user) {
 
 const bot_cause& conversation_queue::choose_task(const permalink& user, loaded_conversation& what) {
   assert(what.may_run(context_));
+  if (what.resumption)
+    return *what.resumption;
   tasks_.order_tasks(user, what, finder_.has_unread_timers(kind_of(what.party.actor)));
   return what.tasks.front();
 }
@@ -235,6 +272,9 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
                                        .checkpoints = std::move(checkpoints),
                                        .results = std::move(results)});
   where.follow_turn(context_, added.turn);
+  steps_.follow_ended(added.turn);
+  if (!where.party.work.suspended)
+    cache_.erase(added.turn.user);
   loops_.observe(where, added);
   enqueue(added.turn.user, where);
 }
@@ -265,6 +305,7 @@ void conversation_queue::written(std::size_t count) {
     const auto& turn = durable.turn;
     count_durable_turn(durable, context_.counts);
     finder_.follow(turn);
+    steps_.follow_durable(turn, context_.now.wall);
     auto& where = conversations_.at(turn.user);
     assert(where.unwritten > 0);
     where.cursors.may_have_presence = true;

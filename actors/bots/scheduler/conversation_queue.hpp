@@ -5,10 +5,14 @@
 //   task_reader       reads and orders the tasks of one conversation
 //   retry_schedule    counts failures, and holds the conversations that back off
 //   unwritten_turns   holds turns from their end until they are durable
+//   due_steps         holds the timers of steps
+//   handler_cache     knows which suspended handlers the hosts of turns keep in memory
 //
 // A conversation stays in memory while it is running or has unwritten turns. Everything here can be discarded and read
 // from the store again.
 
+#include "actors/bots/scheduler/due_steps.hpp"
+#include "actors/bots/scheduler/handler_cache.hpp"
 #include "actors/bots/scheduler/loop_detector.hpp"
 #include "actors/bots/scheduler/retry_schedule.hpp"
 #include "actors/bots/scheduler/task_reader.hpp"
@@ -43,6 +47,13 @@ public:
     return is_isolated ? isolated_unfinished_ : unfinished_;
   }
   loaded_conversation* find(const permalink& user) override;
+  /// Call update() afterwards, which unloads it again.
+  loaded_conversation& find_or_load(const permalink& user) override;
+  void update(const permalink& user) override;
+  due_steps& steps() { return steps_; }
+  handler_cache& cache() { return cache_; }
+  const handler_cache& cache() const { return cache_; }
+  bool has_handled(const permalink& user, const bot_cause& cause) const { return unwritten_.has_handled(user, cause); }
   /// Null: this run no longer counts.
   loaded_conversation* find_running(const permalink& user, std::uint64_t run);
   bool takes_more() const { return !unwritten_.is_full(); }
@@ -70,6 +81,7 @@ public:
 
   // Writing turns.
   const std::deque<ended_turn>& ended() const { return unwritten_.all(); }
+  steady_ms write_at() const { return unwritten_.write_at(); }
   /// The first `count` of ended() are durable.
   void written(std::size_t count);
   /// Fails a turn that apply has refused, and discards the later turns of its conversation.
@@ -82,12 +94,13 @@ public:
 private:
   using conversation_map = std::unordered_map<permalink, loaded_conversation, id_hash>;
 
-  loaded_conversation& find_or_load(const permalink& user) override;
-  void update(const permalink& user) override;
   void add_task(const permalink& user, bot_cause cause) override;
   loaded_conversation& load(const permalink& user);
   loaded_conversation& reload(const permalink& user, std::size_t from);
   void unload(conversation_map::iterator at);
+  void reset_steps();
+  std::optional<bot_cause> find_resumption(const permalink& user, loaded_conversation& what);
+  bool is_worth_keeping(const permalink& user, const loaded_conversation& blocked) const;
 
   scheduler_context& context_;
   conversation_map conversations_;
@@ -103,6 +116,8 @@ private:
   work_finder finder_{context_, *this, ready_};
   retry_schedule retries_{context_};
   loop_detector loops_{context_};
+  due_steps steps_;
+  handler_cache cache_{context_};
 };
 
 } // namespace signet

@@ -22,11 +22,11 @@ bool loaded_conversation::takes_answers(const scheduler_context& context) const 
 }
 
 bool loaded_conversation::may_run(const scheduler_context& context) const {
-  if (!state.may_start(context.now.steady) || tasks.empty() || context.standing.row.paused)
+  if (!state.may_start(context.now.steady) || (tasks.empty() && !resumption) || context.standing.row.paused)
     return false;
   if (takes_answers(context))
-    return !party.calling || ahead.attempts > 0 || ends_call(tasks.front());
-  return ahead.status == storage::conversation_status::stopped && tasks.front().letter != 0;
+    return !party.calling || is_bound() || resumption || ends_call(tasks.front());
+  return ahead.status == storage::conversation_status::stopped && !tasks.empty() && tasks.front().letter != 0;
 }
 
 void loaded_conversation::follow_turn(const scheduler_context& context, const bot_turn& turn) {
@@ -36,6 +36,7 @@ void loaded_conversation::follow_turn(const scheduler_context& context, const bo
   if (!turn.is_begin_record())
     isolation = std::min(isolation, isolation_level::isolated);
   ++unwritten;
+  resumption.reset();
   if (turn.what == bot_turn::outcome::failed)
     return;
   remove_tasks_of(turn);
@@ -53,6 +54,8 @@ void loaded_conversation::remove_tasks_of(const bot_turn& turn) {
     if (is_timer(turn.cause))
       timers.erase(turn.cause.timer);
   }
+  if (cursors.has_taken_signals) // a signal to which the actor was bound may also have been read in its order
+    std::erase(tasks, turn.cause);
   std::size_t replaced = 0;
   for (const auto& timer : turn.timers)
     replaced += timers.erase(timer.name);
@@ -73,6 +76,8 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
     cursors.answer = std::max(cursors.answer, cause.mail);
   } else if (is_end_of_call && cause.timer != cancel_timer) {
     party.calling.reset();
+  } else if (party.calling) {
+    cursors.has_taken_signals = cursors.has_taken_signals || cause.what == bot_cause::kind::mail;
   } else if (cause.letter == 0) {
     cursors.mail = std::max(cursors.mail, cause.mail);
   }

@@ -16,6 +16,13 @@ inline bool is_timer(const bot_cause& cause) { return cause.what == bot_cause::k
 /// Whether the turn replaces or removes the timer of this cause.
 bool changes_timer(const bot_turn& turn, const bot_cause& cause);
 
+/// No mail up to `after` is one of these signals.
+struct signal_cursor {
+  std::string signals{};
+  mail_place after{};
+  std::size_t skipped = 0;
+};
+
 /// How far task_reader has read the store for a conversation.
 struct task_cursors {
   inbox_position message{};
@@ -24,6 +31,8 @@ struct task_cursors {
   std::uint64_t presence_done = 0;         ///< the newest change of presence whose turn has ended
   bool may_have_inputs = true;             ///< behind `message` or `mail`
   bool may_have_presence = true;
+  bool has_taken_signals = false; ///< so the store may list mail behind `mail` that was handled
+  signal_cursor signal{};
 };
 
 /// What retry_schedule knows about the failed attempts of the current turn.
@@ -48,6 +57,7 @@ struct loaded_conversation {
   turn_state state;
   std::deque<bot_cause> tasks;
   std::map<std::string, wall_ms> timers; ///< those in `tasks`, and when they became due: there may be thousands
+  std::optional<bot_cause> resumption;   ///< a signal or the outcome of a step, which comes before `tasks`
   task_cursors cursors;
   retry_history retries;
   admission_ticket admission;
@@ -66,7 +76,7 @@ struct loaded_conversation {
   /// While a conversation calls, it handles only causes for which this is true.
   bool ends_call(const bot_cause& cause) const;
   bool takes_answers(const scheduler_context& context) const;
-  /// Whether its first task can start now.
+  /// Whether its next turn can start now.
   bool may_run(const scheduler_context& context) const;
 
   /// Applies a turn or checkpoint that is not durable yet, as the store will.

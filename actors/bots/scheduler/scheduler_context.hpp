@@ -23,11 +23,15 @@ struct bot_rules {
   std::uint64_t wary_part = 10;                ///< the timeout is then divided by at most this
   std::uint64_t wary_cpu_ms = 5;               ///< the least CPU time that a turn then gets
   std::uint64_t wary_rest_ms = 100;            ///< the delay before a lost main host is then replaced
-  std::uint64_t changes_told = 16;       ///< a bot that is behind by more changes of presence gets only the newest
-  std::uint64_t restless_turns = 1'000;  ///< in a row that cause the next one; then a loop is reported
-  std::uint64_t check_ms = 2'000;        ///< for the answer to check_bot_host
-  std::uint64_t look_ahead_ms = 10;      ///< of expected work that a host may hold for each turn that it runs at once
-  std::uint64_t unmeasured_turn_ms = 10; ///< is expected of a kind until one of its turns has succeeded
+  std::uint64_t changes_told = 16;         ///< a bot that is behind by more changes of presence gets only the newest
+  std::uint64_t restless_turns = 1'000;    ///< in a row that cause the next one; then a loop is reported
+  std::uint64_t check_ms = 2'000;          ///< for the answer to check_bot_host
+  std::uint64_t look_ahead_ms = 10;        ///< of expected work that a host may hold for each turn that it runs at once
+  std::uint64_t unmeasured_turn_ms = 10;   ///< is expected of a kind until one of its turns has succeeded
+  std::uint64_t step_outcome_delay_ms = 4; ///< see unwritten_turns::write_at
+  std::uint64_t step_stop_ms = 5'000;      ///< for a step to stop; then its process is replaced
+  std::uint64_t step_host_idle_ms = 120'000; ///< longer than the backoff of a step
+  std::size_t step_hosts_max = 8;            ///< of one release, without those for steps that may have ended a process
 };
 /// Of one entry.
 inline constexpr std::size_t bot_entry_bytes_full = 900 * 1024;

@@ -41,7 +41,9 @@ void task_reader::refill(const permalink& user, loaded_conversation& to, bool wi
 
 void task_reader::read_inputs(const permalink& user, loaded_conversation& to) const {
   if (!to.party.actor.empty()) {
-    to.cursors.may_have_inputs = read_mail(user, to, to.cursors.mail);
+    do
+      to.cursors.may_have_inputs = read_mail(user, to, to.cursors.mail);
+    while (to.cursors.may_have_inputs && to.tasks.empty()); // all that was read had been taken as signals
     return;
   }
   const auto found = context_.reads.queue(user, to.cursors.message, context_.rules.tasks_read);
@@ -57,13 +59,17 @@ bool task_reader::read_mail(const permalink& user, loaded_conversation& to, mail
     auto& cause = to.tasks.emplace_back();
     cause.what = bot_cause::kind::mail;
     cause.mail = read = place;
+    if (to.cursors.has_taken_signals && to.unwritten > 0 && unwritten_.has_handled(user, cause))
+      to.tasks.pop_back();
   }
   return found.size() == context_.rules.tasks_read;
 }
 
 void task_reader::read_timers(const permalink& user, loaded_conversation& to) const {
   for (auto& each : context_.reads.timers_of(user, context_.now.wall))
-    insert_task(user, to, {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
+    if (!is_step_timer(each.name))
+      insert_task(user, to,
+                  {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
 }
 
 void task_reader::add_answers(const permalink& user, loaded_conversation& to) const {
@@ -104,12 +110,7 @@ void task_reader::add_presence(const permalink& user, loaded_conversation& to) c
 void task_reader::insert_task(const permalink& user, loaded_conversation& to, bot_cause cause) const {
   auto& tasks = to.tasks;
   const bool known = is_timer(cause) ? to.timers.contains(cause.timer) : std::ranges::find(tasks, cause) != tasks.end();
-  // The store still lists a task whose turn is not durable yet.
-  const bool done = to.unwritten > 0 && std::ranges::any_of(unwritten_.all(), [&](const ended_turn& each) {
-                      return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
-                             (each.turn.cause == cause || changes_timer(each.turn, cause));
-                    });
-  if (known || done)
+  if (known || (to.unwritten > 0 && unwritten_.has_handled(user, cause)))
     return;
   auto place = cause.letter != 0 ? place_of_retry(to, cause.letter) : tasks.end();
   if (is_timer(cause)) {

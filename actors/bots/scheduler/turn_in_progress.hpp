@@ -14,6 +14,7 @@ struct turn_inputs {
   std::optional<storage::invocation_row> invocation{}; ///< that the cause might resume
   signet::journal journal{};                           ///< of `invocation`
   mail_place sent_at{};                                ///< of the mail that is the cause, also if it was delayed
+  std::optional<bots::actor_mail> receipt{};           ///< for a call that is taken as a signal
 };
 
 /// A turn takes several runs if its program asks for rows or a request, or has a dead-letter handler.
@@ -26,6 +27,8 @@ struct turn_in_progress {
   std::optional<turn_checkpoints> checkpoints{}; ///< nothing: the turn has started below feature level 4
   std::vector<bots::http_wanted> sent{};         ///< after the last run; the next one compares its requests with them
   std::uint64_t changes = 0;                     ///< scheduler_context::changes at the last run
+  std::uint64_t host = 0, cache_key = 0; ///< of the last run; the key is 0 if the host does not keep the handler
+  bool is_from_cache = false;            ///< the last run was not given its journal
   bool may_act() const {
     return checkpoints && !(turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED")) ? checkpoints->cover(turn)
                                                                                 : turn.marks.begun;

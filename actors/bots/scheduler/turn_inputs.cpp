@@ -15,11 +15,35 @@ std::optional<storage::invocation_row> find_resumable(const bot_party& party, co
     const auto& candidate = retried && retried->steps > 0 ? retried : party.work.suspended;
     return candidate && candidate->steps > 0 ? candidate : std::nullopt;
   }
-  const bool ends_call = cause.mail.answers || cause.timer == deadline_timer;
+  const bool ends_call = interrupts_wait(cause) || cause.timer == deadline_timer;
   const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
   const bool fits =
       candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
   return fits ? candidate : std::nullopt;
+}
+
+/// Only the summary, if the cache has one.
+journal find_journal(scheduler_context& context, const conversation_queue& queue, const bot_turn& turn,
+                     const storage::invocation_row& invocation) {
+  const auto* cached = queue.cache().find(turn.user, invocation.id);
+  // An erasure ends a wait with cancel_timer, and may not have been reported yet.
+  const bool is_current = cached != nullptr && cached->summary.length() == invocation.steps &&
+                          turn.cause.timer != cancel_timer &&
+                          (cached->summary.about.is_zero() || !context.reads.is_erased(cached->summary.about));
+  return is_current ? cached->summary : load_journal(invocation, queue.rows_of(turn.user));
+}
+
+/// Gives a signal or the outcome of a step the form of an answer.
+void present_as_answer(const conversation_queue& queue, const bot_turn& turn, turn_inputs& inputs) {
+  auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
+  if (is_step_outcome(turn.cause.timer)) {
+    *mail = find_step_outcome(turn.cause.timer, queue.rows_of(turn.user)); // it may not be in the store yet
+    mail->call = inputs.journal.last_number;
+  } else if (is_tell_or_call(turn.cause) && value(mail->due) == 0) {
+    if (mail->kind == bots::mail_kind::call && turn.cause.letter == 0)
+      inputs.receipt = bots::receipt_of_signal(*mail);
+    *mail = bots::as_signal(std::move(*mail), inputs.journal.last_number);
+  }
 }
 
 /// Whether the cause is a cancellation that applies to the invocation in `inputs`.
@@ -100,8 +124,10 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
                      context.reads.invocation_of(turn.user, cause.letter)};
   const bool is_erased = inputs.content.is_user_erased;
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
-  if (inputs.invocation)
-    inputs.journal = load_journal(*inputs.invocation, queue.rows_of(turn.user));
+  if (inputs.invocation) {
+    inputs.journal = find_journal(context, queue, turn, *inputs.invocation);
+    present_as_answer(queue, turn, inputs);
+  }
   inputs.sent_at =
       is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
   const auto& steps = inputs.journal.steps;
@@ -179,6 +205,29 @@ void choose_release(scheduler_context& context, const loaded_conversation& where
     turn.release = newest;
     turn.marks.moved = true;
   }
+}
+
+bool add_journal(conversation_queue& queue, turn_in_progress& what, run_bot_turn& order) {
+  what.host = order.host;
+  what.cache_key = 0;
+  what.is_from_cache = false;
+  if (!what.turn.marks.resumes)
+    return true;
+  const auto& user = what.turn.user;
+  const auto& invocation = what.inputs->invocation.value();
+  if (queue.cache().find(user, invocation.id) != nullptr && !what.is_given_up()) {
+    order.cache = queue.cache().use(user, invocation.id, order.host);
+    what.cache_key = order.cache->key;
+    what.is_from_cache = order.cache->from == invocation.steps;
+    if (what.is_from_cache)
+      return true;
+    order.cache->from = 0;
+  }
+  const auto& steps = what.inputs->journal.steps;
+  order.journal = steps.back().request.empty() ? load_journal(invocation, queue.rows_of(user)).steps : steps;
+  if (order.journal.empty())
+    queue.cache().erase(user);
+  return !order.journal.empty();
 }
 
 run_bot_turn order_for(const scheduler_context& context, const loaded_conversation& where,

@@ -20,6 +20,8 @@ bool drop_erased_rows(bot_reads& reads, turn_in_progress& what);
 /// Sets the release and the marks that follow from it. It is called before each run, because an operator may move the
 /// invocation meanwhile.
 void choose_release(scheduler_context& context, const loaded_conversation& where, turn_in_progress& what);
+/// Adds the journal to the order, unless its host has cached the handler. False: it was erased after the turn began.
+bool add_journal(conversation_queue& queue, turn_in_progress& what, run_bot_turn& order);
 /// Without a host, an id or the journal.
 run_bot_turn order_for(const scheduler_context& context, const loaded_conversation& where,
                        const turn_in_progress& what);

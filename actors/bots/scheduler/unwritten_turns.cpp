@@ -1,7 +1,10 @@
 #include "actors/bots/scheduler/unwritten_turns.hpp"
 
+#include "actors/bots/records/step_timers.hpp"
+#include "actors/bots/scheduler/loaded_conversation.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 
+#include <algorithm>
 #include <cassert>
 
 namespace signet {
@@ -13,7 +16,25 @@ row_scan unwritten_turns::rows_of(const permalink& user) const {
   };
 }
 
+bool unwritten_turns::has_handled(const permalink& user, const bot_cause& cause) const {
+  return std::ranges::any_of(turns_, [&](const ended_turn& each) {
+    return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
+           (each.turn.cause == cause || changes_timer(each.turn, cause));
+  });
+}
+
+steady_ms unwritten_turns::write_at() const {
+  if (turns_.empty())
+    return never;
+  const auto is_outcome = [](const ended_turn& each) {
+    return std::ranges::any_of(each.turn.timers, is_step_outcome, &bot_timer::name);
+  };
+  return std::ranges::all_of(turns_, is_outcome) ? turns_.front().ended_at + context_.rules.step_outcome_delay_ms
+                                                 : steady_ms{};
+}
+
 const ended_turn& unwritten_turns::push(ended_turn ended) {
+  ended.ended_at = context_.now.steady;
   ended.size_bytes = size_of(ended.turn, ended.messages);
   size_bytes_ += ended.size_bytes;
   rows_.add(turns_.emplace_back(std::move(ended)).turn);

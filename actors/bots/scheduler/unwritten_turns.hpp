@@ -16,6 +16,7 @@ struct ended_turn {
   // As they were before the results were moved to rows, because apply may refuse the turn.
   std::optional<turn_checkpoints> checkpoints{};
   std::vector<bot_outside_call> results{};
+  steady_ms ended_at{};
 };
 
 class unwritten_turns {
@@ -30,6 +31,12 @@ public:
   const unwritten_rows& rows() const { return rows_; }
   /// The rows of the store, with the changes of these turns.
   row_scan rows_of(const permalink& user) const;
+
+  /// The store still lists a cause whose turn is not durable yet, and a timer that such a turn has changed.
+  bool has_handled(const permalink& user, const bot_cause& cause) const;
+  /// When they are to be proposed. The outcome of a step waits briefly, so that it shares a commit with the turn that
+  /// it causes.
+  steady_ms write_at() const;
 
   const ended_turn& push(ended_turn ended);
   ended_turn pop();

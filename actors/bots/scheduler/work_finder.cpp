@@ -55,7 +55,7 @@ void work_finder::search_tasks() {
 
 void work_finder::follow(const bot_turn& turn) {
   for (const auto& timer : turn.timers) {
-    if (value(timer.due) == 0)
+    if (value(timer.due) == 0 || (is_step_timer(timer.name) && timer.due <= context_.now.wall)) // due_steps has it
       continue;
     if (timers_read_ && timer.due <= timers_read_->at)
       timers_read_ = {{}, {}, timer.due};

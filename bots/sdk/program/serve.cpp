@@ -2,7 +2,7 @@
 
 #include "program/last_words.hpp"
 #include "program/node_sockets.hpp"
-#include "row_source.hpp"
+#include "program/step_threads.hpp"
 #include "signet/turn_json.hpp"
 #include "signet/witness.hpp"
 
@@ -66,6 +66,21 @@ private:
 
   std::optional<turn_request> take() {
     const std::lock_guard lock{taking_};
+    auto request = read_next();
+    for (; request && (request->step || request->stop); request = read_next())
+      serve_step(*request);
+    return request;
+  }
+  /// In the order of the requests, because each one may rely on the replay for the one before.
+  void serve_step(const turn_request& request) {
+    if (!std::exchange(has_steps_, true))
+      be_modest();
+    if (request.stop)
+      steps_.stop(request.id);
+    else
+      steps_.start(request.id, handlers_.prepare_step(program_, request, {}));
+  }
+  std::optional<turn_request> read_next() {
     if (closed_)
       return std::nullopt;
     closed_ = true;  // unless this one can be read
@@ -82,8 +97,8 @@ private:
   }
   turn_result run(turn_request& request) {
     if (!disguise_)
-      return run_turn(program_, request, {}, [&](const rows_wanted& wanted) { return rows_.read(request, wanted); },
-                      [&](const outside_call& result) { return checkpoints_.record(request, result); });
+      return handlers_.run(program_, request, {}, [&](const rows_wanted& wanted) { return rows_.read(request, wanted); },
+                           [&](const outside_call& result) { return checkpoints_.record(request, result); });
     auto turn = witness_turn(program_, request, *disguise_);
     for (const auto& source : turn.asked)
       turn.result.trace += describe(source) + "\n";
@@ -107,8 +122,10 @@ private:
   checkpoint_client checkpoints_;
   const int out_;
   const std::optional<std::uint64_t> disguise_;
-  bool closed_ = false;
+  bool closed_ = false, has_steps_ = false;
   std::exception_ptr failed_;
+  handler_store handlers_;
+  step_threads steps_{[this](const turn_result& result) { answer(to_line(result, {})); }};
 };
 
 } // namespace

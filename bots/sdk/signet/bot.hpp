@@ -22,13 +22,16 @@ public:
   handler() = default;
   template <class Handle>
     requires(!std::is_same_v<Handle, handler>)
-  handler(Handle handle) : function{to_function(std::move(handle))} {}
+  handler(Handle handle) : function{to_function(std::move(handle))}, returns_dialogue_{std::is_same_v<std::invoke_result_t<const Handle&, context&>, dialogue>} {}
 
 private:
+  friend struct handler_access;
+  bool returns_dialogue_ = false;
+
   template <class Handle>
   static std::function<void(context&)> to_function(Handle handle) {
     if constexpr (std::is_same_v<std::invoke_result_t<const Handle&, context&>, dialogue>)
-      return [handle = std::move(handle)](context& c) { handle(c).run(); };
+      return [handle = std::move(handle)](context& c) { c.start(handle(c)); };
     else if constexpr (std::is_void_v<std::invoke_result_t<const Handle&, context&>>)
       return handle;
     else

@@ -9,6 +9,7 @@
 #include <coroutine>
 #include <functional>
 #include <stdexcept>
+#include <stop_token>
 #include <type_traits>
 
 namespace signet::bots {
@@ -129,6 +130,7 @@ public:
   }
 
 private:
+  friend class context;
   static void note_discarded() noexcept;
 
   std::coroutine_handle<promise_type> handle_;
@@ -249,7 +251,36 @@ public:
   // Waits, for a dialogue: see signet/wait.hpp. This actor or conversation handles nothing else while it awaits one.
   /// Ends after this duration, also across restarts.
   wait_handle sleep(milliseconds duration);
-  /// Starts up to 100 calls and sleeps in one turn, and ends when all have ended. co_await then throws the first
+  /// A step: runs `work` outside of the turn and records its result, of which co_await gives the T::Reader or the
+  /// bytes. `work` takes the idempotency key, and may also take a std::stop_token. It returns a parcel, such as a
+  /// std::string, or nothing. If it throws call_failed, so does the co_await; other exceptions are retried. It runs in
+  /// another process, on a replayed copy of the handler, and may use the context only for its const functions.
+  template <class T = std::string_view, class Work>
+  call_answer<T> run(std::string_view name, Work work, const step_options& options = {}) {
+    prepare_step(name, options, [work = std::move(work)](const std::string& key, const std::stop_token& stop) mutable {
+      if constexpr (std::is_invocable_v<Work&, const std::string&, std::stop_token>)
+        return result_as_parcel(work, key, stop);
+      else
+        return result_as_parcel(work, key);
+    });
+    return call_answer<T>{*this};
+  }
+  /// The next tell or call of this type, which may already be waiting in this actor's mailbox.
+  template <class T>
+  call_answer<T> signal() {
+    prepare_signal(name_of(type_of<T>()));
+    return call_answer<T>{*this};
+  }
+  /// The same by the name of the type, such as "text". co_await gives the body.
+  call_answer<> signal(std::string_view type) {
+    prepare_signal(type);
+    return call_answer<>{*this};
+  }
+  /// Tells each of these actors, over as many turns as that takes. It cannot have a timeout.
+  wait_group<void> tell_many(std::string_view kind, std::vector<typed_key> keys, const parcel& what);
+  /// The same for the keys of a table.
+  wait_group<void> tell_many(std::string_view kind, const any_table& keys, const parcel& what);
+  /// Starts up to 10,000 waits, and ends when all have ended. co_await then throws the first
   /// failure in the order of the arguments, if there is one.
   template <std::convertible_to<wait_handle>... Waits>
   wait_group<void> all(const Waits&... waits) {
@@ -260,7 +291,7 @@ public:
     prepare_group(true, {waits.begin(), waits.end()});
     return wait_group<void>{*this};
   }
-  /// Starts 1 to 100 calls and sleeps in one turn, and ends when one has ended. co_await gives its index, or throws its
+  /// Starts 1 to 100 waits in one turn, and ends when one has ended. co_await gives its index, or throws its
   /// failure. The other calls are cancelled, and their answers are discarded.
   template <std::convertible_to<wait_handle>... Waits>
   wait_group<std::size_t> first(const Waits&... waits) {
@@ -392,6 +423,19 @@ private:
   void check_returned_value() const;
   void prepare_call(std::string_view kind, const typed_key& key, const parcel& what, milliseconds within);
   void prepare_group(bool needs_all, const std::vector<wait_handle>& members);
+  void prepare_step(std::string_view name, const step_options& options,
+                    std::function<parcel(const std::string&, const std::stop_token&)> work);
+  static parcel result_as_parcel(auto& work, const auto&... arguments) {
+    if constexpr (std::is_void_v<decltype(work(arguments...))>) {
+      work(arguments...);
+      return "";
+    } else {
+      return work(arguments...);
+    }
+  }
+  void prepare_signal(std::string_view type);
+  /// Runs the dialogue that a handler has returned, and keeps it if it can be resumed in memory.
+  void start(dialogue returned);
   wait_handle prepare_question();
   void limit(const wait_handle& handle, milliseconds duration);
   /// Whether a message of this type has ended the waiting; then it is what has happened, from now on. Throws

@@ -65,6 +65,7 @@ protected:
   any_object& write(const typed_key& key, const permalink& about, bool replace) const;
 
 private:
+  friend class context;
   context* of_;
   std::string prefix_;
   object_type type_;

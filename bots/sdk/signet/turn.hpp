@@ -44,6 +44,8 @@ inline constexpr std::size_t turn_reads_max = 256;
 inline constexpr std::size_t turn_read_bytes_max = 768 * 1024;  ///< see size_of(table_row)
 inline constexpr std::size_t journal_bytes_max = 2 * 1024 * 1024;  ///< of one invocation: about 3,000 awaits with short messages
 inline constexpr std::size_t turn_waits_max = 100;              ///< calls and sleeps, or requests, that are awaited together
+inline constexpr std::size_t group_members_max = 10000;         ///< of c.all, which starts them over several turns
+inline constexpr std::size_t resumable_journal_bytes_max = 16 * 1024 * 1024;  ///< see journal_update::resumable
 
 /// From this one on a node knows actors, tables, rules for failures, settings and HTTP.
 inline constexpr std::uint32_t contract_of_actors = 2;
@@ -205,6 +207,14 @@ struct journal_step {
   bool lacks_rows = false;        ///< some were erased with a person
   std::vector<table_row> rows{};  ///< of all ranges, rising
 };
+/// A function of c.run that the node is to start once the turn is durable.
+struct step_wanted {
+  std::uint32_t index = 0;  ///< among the members of its wait
+  std::uint64_t timeout_ms = 600'000;  ///< of one attempt
+  std::uint32_t attempts = 0;          ///< 0: any number
+  std::uint64_t retry_ms = 0;          ///< from the first failure. 0: 12 hours, or any time if `attempts` is set
+  bool operator==(const step_wanted&) const = default;
+};
 /// What becomes of the suspended invocation. A turn that is given a journal must say it.
 struct journal_update {
   enum class kind : std::uint8_t { keep, end, suspend };
@@ -216,7 +226,17 @@ struct journal_update {
   bool blocks = false;        ///< suspend: it waits for a group of calls and sleeps, and handles nothing else
   bool continues = false;     ///< suspend: it is the same group as in the step before
   std::vector<std::string> callees{};  ///< suspend: BOT/KIND/KEY of the calls without which the group cannot end
+  bool resumable = false;              ///< suspend: the program understands turn_request::cache. The next three need it
+  std::vector<step_wanted> steps{};    ///< suspend: members of the group that start now
+  std::vector<std::string> signals{};  ///< suspend: the types of mail that resume it
+  std::vector<std::string> senders{};  ///< suspend: the other bots whose mail may be a signal
   bool operator==(const journal_update&) const = default;
+};
+/// Lets a program keep a suspended handler in memory, so that it need not replay its journal each time.
+struct handler_cache_order {
+  std::uint64_t key = 0;              ///< under which it is kept
+  std::uint32_t from = 0;             ///< the number of turns that it has already seen, which the request's journal omits
+  std::vector<std::uint64_t> drop{};  ///< the keys of handlers that are no longer needed
 };
 
 struct turn_request {
@@ -241,6 +261,9 @@ struct turn_request {
   std::string query{};                    ///< not empty: this is no turn, and the read-only handler of this name runs
   bool checkpoints = false;               ///< the node can make the result of each effect durable while the turn runs
   std::vector<http_wanted> sent{};        ///< the requests that the node has made since the previous run
+  std::optional<handler_cache_order> cache{};
+  std::optional<std::uint32_t> step{};    ///< this is no turn: it runs this member of the wait in which `journal` ends
+  bool stop = false;                      ///< this is no turn and has no result: the step with this id is to stop
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -293,6 +316,7 @@ struct turn_result {
   bool begin = false;  ///< as `read`: the handler is about to act outside, and the request was not `begun` or lacks a result of `outside`
   std::vector<http_wanted> more_http{};  ///< are sent together with `http`
   bool http_first = false;               ///< the first response is enough
+  bool needs_journal = false;            ///< the program lacks the cached handler; nothing else counts
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.

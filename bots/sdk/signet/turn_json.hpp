@@ -55,6 +55,6 @@ program_manifest read_manifest(std::string_view json);
 
 inline constexpr std::size_t line_bytes_max = 2 * 1024 * 1024;
 /// Of a request with a journal.
-inline constexpr std::size_t request_bytes_max = line_bytes_max + 3 * journal_bytes_max;
+inline constexpr std::size_t request_bytes_max = line_bytes_max + 3 * resumable_journal_bytes_max;
 
 } // namespace signet::bots

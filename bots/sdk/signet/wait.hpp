@@ -1,5 +1,5 @@
 #pragma once
-// WAITS: calls, sleeps and groups of them, which a dialogue awaits. Included by signet/bot.hpp.
+// WAITS: steps, calls, signals, sleeps and groups of them, which a dialogue awaits. Included by signet/bot.hpp.
 //
 //   const auto hotel = c.call("hotel", city, "book"), flight = c.call("flight", city, "book");
 //   try {
@@ -15,13 +15,21 @@
 
 #include "signet/parcel.hpp"
 
+#include <chrono>
 #include <coroutine>
 
 namespace signet::bots {
 
 class context;
 
-/// A call or a sleep. co_await gives nothing, or throws call_failed.
+/// The timeout and retry policy of context::run. Without `attempts` and `retry_for`, a step is retried for 12 hours.
+struct step_options {
+  std::chrono::milliseconds timeout = std::chrono::minutes{10}; ///< of one attempt; at most 24 hours
+  std::optional<std::uint32_t> attempts{};
+  std::optional<std::chrono::milliseconds> retry_for{}; ///< from the first failure
+};
+
+/// A step, a call, a signal or a sleep. co_await gives nothing, or throws call_failed.
 // Handles stay trivially copyable, because GCC 12 mishandles the destructors of temporaries in a co_await expression.
 class [[nodiscard]] wait_handle {
 public:
@@ -43,7 +51,7 @@ private:
   std::size_t number_;
 };
 
-/// What call() gives. co_await gives its result().
+/// What run(), call() and signal() give. co_await gives its result().
 template <class T = std::string_view>
 class [[nodiscard]] call_answer : public wait_handle {
 public:

@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(a_wait_is_awaited_exactly_once) {
          const auto call = c.call("echo", 1, "");
          co_await c.all(call, call);
        }},
-      {"a group holds only calls and sleeps",
+      {"a group holds only calls, steps, signals and sleeps",
        [](context& c) -> bots::dialogue { co_await c.all(c.timeout(c.sleep(1s), 1s)); }},
       {"no outcome before it is awaited",
        [](context& c) -> bots::dialogue {

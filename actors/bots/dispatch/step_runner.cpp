@@ -1,0 +1,351 @@
+#include "actors/bots/dispatch/step_runner.hpp"
+
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/turn_judge.hpp"
+
+namespace signet {
+namespace {
+
+/// After so many lost processes a step runs alone.
+constexpr std::uint8_t step_crashes_max = 3;
+constexpr std::size_t step_name_bytes_shown = 64;
+
+/// Whether a turn without a handler can be written now.
+bool is_between_turns(const loaded_conversation& where) { return !where.state.is_running() && !where.is_bound(); }
+
+bots::turn_result failed_attempt(std::string error) {
+  bots::turn_result out;
+  out.error = std::move(error);
+  return out;
+}
+
+} // namespace
+
+void step_runner::step() {
+  while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now.steady) {
+    const auto overdue = runs_.at(deadlines_.begin()->second);
+    interrupt(overdue);
+    overdue->second.has_timed_out = true;
+    finish(overdue, failed_attempt("it took longer than " +
+                                   std::to_string(overdue->second.stored.progress.wanted.timeout_ms) + " ms"));
+  }
+  to_review_.merge(queue_.steps().take_changed());
+  for (const auto& user : std::exchange(to_review_, {}))
+    review(user);
+  hosts_.step();
+  start_queued();
+}
+
+steady_ms step_runner::next_step() const {
+  return to_review_.empty() ? std::min(hosts_.next_step(), deadlines_.empty() ? never : deadlines_.begin()->first)
+                            : context_.now.steady;
+}
+
+void step_runner::look_again() {
+  cache_.clear();
+  queued_.clear(); // an operator may have moved them to another release
+  for (auto& [key, each] : attempts_) {
+    to_review_.insert(key.first);
+    if (each.state == attempt::phase::queued)
+      each.state = attempt::phase::unqueued;
+  }
+}
+
+void step_runner::stop_all() {
+  hosts_.stop_all();
+  runs_.clear();
+  deadlines_.clear();
+  attempts_.clear();
+  to_review_.clear();
+  look_again();
+}
+
+void step_runner::show(bot_picture& out) const {
+  out.running += runs_.size();
+  out.is_idle = out.is_idle && runs_.empty();
+}
+
+void step_runner::review(const permalink& user) {
+  auto& where = queue_.find_or_load(user);
+  review_attempts(user, where);
+  review_timers(user, where);
+  if (!where.party.work.suspended)
+    cache_.erase(user);
+  queue_.update(user);
+}
+
+void step_runner::review_attempts(const permalink& user, loaded_conversation& where) {
+  for (auto next = attempts_.lower_bound({user, {}}); next != attempts_.end() && next->first.first == user;) {
+    const auto at = next++;
+    if (!awaits_step(where, at->second.step))
+      interrupt(at);
+    else if (at->second.state == attempt::phase::ended && is_between_turns(where))
+      record(at->first, at->second, where);
+    else
+      continue;
+    attempts_.erase(at);
+  }
+}
+
+void step_runner::review_timers(const permalink& user, loaded_conversation& where) {
+  due_steps::timer_map unawaited;
+  for (const auto& [name, timer] : queue_.steps().of(user)) {
+    if (timer.is_handled)
+      continue;
+    if (!awaits_step(where, timer.step))
+      unawaited.emplace(name, timer);
+    else if (!is_step_outcome(name) && may_start(where, timer.step))
+      enqueue({user, name}, timer, where);
+  }
+  if (unawaited.empty() || !is_between_turns(where) || context_.reads.is_erased(user))
+    return;
+  const auto& suspended = where.party.work.suspended;
+  for (const auto& [name, timer] : unawaited)
+    if ((suspended && suspended->id == timer.step.invocation) ||
+        !has_journal(timer.step.invocation, queue_.rows_of(user)))
+      queue_.end_turn(begin_turn({user, name}, timer.due, where), {});
+    else if (where.unwritten == 0) // it belongs to a dead letter, and is found again after a retry or a drop
+      queue_.steps().remove(user, name);
+}
+
+void step_runner::enqueue(const attempt_key& key, const due_steps::timer& timer, const loaded_conversation& where) {
+  const auto known = attempts_.find(key);
+  if (known != attempts_.end() && known->second.state != attempt::phase::unqueued)
+    return;
+  auto stored = read_attempt(key, timer.due);
+  if (!stored)
+    return;
+  if (known != attempts_.end())
+    stored->crashes = known->second.stored.crashes;
+  attempts_.insert_or_assign(key, attempt{timer.step, timer.due, *stored, attempt::phase::queued});
+  queued_[pool_for(where, stored->crashes)].push_back(key);
+}
+
+std::optional<stored_attempt> step_runner::read_attempt(const attempt_key& key, wall_ms due) const {
+  const auto content = context_.reads.content_of(key.first, cause_of_timer(key.second, due), false);
+  return decode_attempt(step_of_timer(key.second), std::get<bots::timer_fired>(content.what).payload);
+}
+
+/// A turn that has acted or failed may already have left the wait.
+bool step_runner::may_start(const loaded_conversation& where, const step_id& step) const {
+  return !is_draining_ && !context_.standing.row.paused && where.takes_answers(context_) && !where.is_bound() &&
+         awaits_step(where, step);
+}
+
+step_pool step_runner::pool_for(const loaded_conversation& where, std::uint8_t crashes) const {
+  step_pool out{where.party.work.suspended.value().release};
+  if (out.release != context_.standing.row.release && !context_.reads.program_of(out.release))
+    out.release = context_.standing.row.release;
+  if (crashes >= step_crashes_max) {
+    out.number = step_pool::isolated;
+  } else if (crashes > 0) {
+    std::array<std::uint8_t, 1> drawn{};
+    context_.random.fill(drawn);
+    out.number = static_cast<std::uint8_t>(1 + drawn[0] % (step_pool::isolated - 1));
+  }
+  return out;
+}
+
+void step_runner::start_queued() {
+  for (auto& [pool, waiting] : queued_)
+    for (; !waiting.empty() && queue_.takes_more(); waiting.pop_front()) {
+      const auto at = attempts_.find(waiting.front());
+      if (at == attempts_.end() || at->second.state != attempt::phase::queued)
+        continue;
+      const auto& user = waiting.front().first;
+      const bool has_left_queue = start(pool, at, queue_.find_or_load(user));
+      queue_.update(user);
+      if (!has_left_queue)
+        break;
+    }
+  std::erase_if(queued_, [](const auto& each) { return each.second.empty(); });
+}
+
+/// False: it has to wait for a host.
+bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const loaded_conversation& where) {
+  const auto user = at->first.first;
+  auto& what = at->second;
+  if (!may_start(where, what.step)) {
+    attempts_.erase(at);
+    return true;
+  }
+  const auto [invocation, wait, index] = what.step;
+  const auto* cached = cache_.find(user, invocation);
+  what.host = hosts_.choose(pool, cached != nullptr ? cached->host : 0);
+  if (what.host == 0)
+    return false;
+  run_bot_step order{what.host, {}};
+  auto& request = order.request;
+  const auto& use = request.cache.emplace(cache_.use(user, invocation, what.host));
+  assert(use.from <= wait);
+  auto summary = use.from > 0 ? cached->summary : journal{};
+  if (use.from < wait) {
+    auto read = load_journal({.id = invocation, .steps = wait}, queue_.rows_of(user), use.from);
+    if (read.steps.empty()) { // it was erased, and apply has set the timer that ends the wait
+      attempts_.erase(at);
+      return true;
+    }
+    summary = {.about = read.about, .size_bytes = summary.size_bytes + read.size_bytes, .skipped = wait};
+    request.journal = std::move(read.steps);
+  }
+  request.id = what.run = queue_.next_id();
+  request.contract = bots::contract_of_journals;
+  request.actor = where.party.actor;
+  request.step = index;
+  what.state = attempt::phase::running;
+  what.about = summary.about;
+  what.is_from_cache = use.from > 0;
+  what.deadline = context_.now.steady + what.stored.progress.wanted.timeout_ms;
+  cache_.keep(user, invocation, what.host, use.key, std::move(summary));
+  hosts_.add_run(what.host, what.run);
+  runs_.emplace(what.run, at);
+  deadlines_.emplace(what.deadline, what.run);
+  context_.orders.emplace_back(std::move(order));
+  return true;
+}
+
+/// Queues the attempt again without counting it.
+void step_runner::restart(attempt_map::iterator at) {
+  at->second.state = attempt::phase::unqueued;
+  cache_.erase(at->first.first);
+  to_review_.insert(at->first.first);
+}
+
+step_runner::attempt_map::iterator step_runner::end_run(std::uint64_t run) {
+  const auto at = runs_.extract(run).mapped();
+  deadlines_.erase({at->second.deadline, run});
+  return at;
+}
+
+/// The function may keep running and use the variables of its handler, so no later step gets that copy of the handler.
+void step_runner::interrupt(attempt_map::iterator at) {
+  if (!runs_.contains(at->second.run))
+    return;
+  end_run(at->second.run);
+  cache_.erase(at->first.first);
+  if (at->second.state == attempt::phase::running)
+    hosts_.stop_run(at->second.host, at->second.run);
+}
+
+void step_runner::finish(attempt_map::iterator at, bots::turn_result result) {
+  if (result.error) {
+    result.error = clean(*result.error, bot_error_bytes_max);
+    if (result.rule.attempts == 1) // it may have changed the context
+      cache_.erase(at->first.first);
+  }
+  at->second.state = attempt::phase::ended;
+  at->second.result = std::make_unique<bots::turn_result>(std::move(result));
+  to_review_.insert(at->first.first);
+}
+
+bot_turn step_runner::begin_turn(const attempt_key& key, wall_ms due, loaded_conversation& where) const {
+  assert(is_between_turns(where));
+  where.state.dequeue(context_.now.steady);
+  bot_turn out;
+  out.user = key.first;
+  out.number = where.ahead.turn + 1;
+  out.attempt = 1;
+  out.cause = cause_of_timer(key.second, due);
+  out.release = context_.standing.row.release;
+  out.now = context_.now.wall;
+  out.seed = seed_without_handler;
+  return out;
+}
+
+void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversation& where) {
+  if (!read_attempt(key, ended.due)) // another runner has recorded an attempt meanwhile
+    return;
+  auto turn = begin_turn(key, ended.due, where);
+  auto& progress = ended.stored.progress;
+  const auto outcome = bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now);
+  if (outcome) {
+    record_step_outcome(*outcome, ended.about, turn);
+  } else {
+    const auto backoff_ms = value(context_.after(context_.rules.retry, progress.failures)) - value(context_.now.steady);
+    turn.timers.push_back(attempt_timer(ended.step, ended.stored, wall_ms{value(turn.now) + backoff_ms}));
+  }
+  if (ended.result->error)
+    report_failure(ended, name_as_actor(where.party.actor, key.first), outcome.has_value());
+  queue_.end_turn(std::move(turn), {});
+}
+
+void step_runner::report_failure(const attempt& ended, const std::string& actor, bool is_final) {
+  const auto& result = *ended.result;
+  const auto name = clean(result.rule.outage, step_name_bytes_shown);
+  auto sentence = (name.empty() ? "a step" : "the step \"" + name + "\"") +
+                  (is_final ? " is given up: " : " will be retried: ") + *result.error;
+  ++context_.counts.failures;
+  context_.counts.last_failure = sentence;
+  context_.record_other_cause("a step failed");
+  context_.orders.emplace_back(tell_of_bot{"step_failed", actor, std::move(sentence),
+                                           clean(result.trace, bot_trace_bytes_max), ended.stored.progress.failures});
+}
+
+bool step_runner::take(bot_event& event) {
+  is_draining_ = is_draining_ || std::holds_alternative<bot_drains>(event);
+  const auto take_if_ours = [this]<class Event>(Event& what) {
+    bool is_ours = false;
+    if constexpr (std::is_same_v<Event, bot_fetched>)
+      is_ours = runs_.contains(what.id);
+    else if constexpr (requires { what.host; })
+      is_ours = step_hosts::is_step_host(what.host);
+    if (is_ours)
+      this->on(what);
+    return is_ours;
+  };
+  return std::visit(take_if_ours, event);
+}
+
+void step_runner::on(bot_turn_ended& event) {
+  auto& result = event.result;
+  hosts_.end_run(event.host, result.id);
+  if (!runs_.contains(result.id))
+    return;
+  // The replay of the handler needs the file of its message.
+  if (result.http && result.http->request.method == "GET" && result.http->request.url.starts_with(bots::file_url)) {
+    runs_.at(result.id)->second.state = attempt::phase::fetching_file;
+    context_.orders.emplace_back(fetch_for_bot{result.id, *result.http, {}});
+  } else if (const auto at = end_run(result.id); result.needs_journal && at->second.is_from_cache) {
+    restart(at);
+  } else {
+    finish(at, std::move(result));
+  }
+}
+
+void step_runner::on(bot_fetched& event) {
+  if (event.how == bot_fetched::kind::answered)
+    restart(end_run(event.id));
+  else
+    finish(end_run(event.id), failed_attempt(std::move(event.text)));
+}
+
+void step_runner::on(bot_host_ended& event) {
+  const auto lost = hosts_.runs_of(event.host);
+  const bool has_one_cause = hosts_.on(event);
+  for (const auto run : lost) {
+    const auto at = end_run(run);
+    auto& crashes = at->second.stored.crashes;
+    if (has_one_cause) {
+      crashes = step_crashes_max;
+      finish(at, failed_attempt(event.why));
+    } else {
+      if (event.has_begun && crashes < step_crashes_max)
+        ++crashes;
+      restart(at);
+    }
+  }
+}
+
+/// The start of a process counts against no step.
+void step_runner::on(bot_host_starved& event) {
+  if (!event.is_starting)
+    return;
+  for (const auto run : hosts_.runs_of(event.host)) {
+    auto& deadline = runs_.at(run)->second.deadline;
+    deadlines_.erase({deadline, run});
+    deadline = deadline + event.ms;
+    deadlines_.emplace(deadline, run);
+  }
+}
+
+} // namespace signet

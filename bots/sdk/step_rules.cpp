@@ -1,0 +1,115 @@
+#include "step_rules.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+namespace signet::bots {
+namespace {
+
+constexpr std::uint64_t usual_step_retry_ms = 43'200'000;
+constexpr std::string_view wait_line = "?wait ";
+/// Leaves room in the payload for at least one callee.
+constexpr std::size_t wait_details_bytes_max = timer_payload_bytes_max - 512;
+
+bool has_attempts_left(const step_progress& step, wall_ms now) {
+  const auto& wanted = step.wanted;
+  const auto retry_ms = wanted.retry_ms == 0 && wanted.attempts == 0 ? usual_step_retry_ms : wanted.retry_ms;
+  const auto passed_ms = value(std::max(now, step.first_failure)) - value(step.first_failure);
+  return (wanted.attempts == 0 || step.failures < wanted.attempts) && (retry_ms == 0 || passed_ms < retry_ms);
+}
+
+/// The position of the line that begins with `start`.
+std::size_t find_line(std::string_view lines, std::string_view start) {
+  auto at = lines.find(start);
+  while (at != 0 && at != std::string_view::npos && lines[at - 1] != '\n')
+    at = lines.find(start, at + 1);
+  return at;
+}
+
+bool is_name_on_one_line(const std::string& name) {
+  return !name.empty() && name.size() <= message_type_bytes_max && name.find('\n') == std::string::npos;
+}
+
+} // namespace
+
+std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
+                                        wall_ms now) {
+  actor_mail out{.kind = mail_kind::refusal, .actor = std::string{step_sender} + std::to_string(step.wanted.index)};
+  if (!result.error && result.mail.size() == 1 && result.mail.front().answers()) {
+    out.kind = result.mail.front().kind;
+    out.type = result.mail.front().type;
+    out.body = result.mail.front().body;
+    return out;
+  }
+  if (step.failures++ == 0)
+    step.first_failure = now;
+  if (result.error && result.rule.attempts != 1 && has_attempts_left(step, now))
+    return std::nullopt;
+  out.type = has_timed_out ? step_late_type : step_failed_type;
+  out.body = to_bytes(as_bytes(result.error.value_or("its result has no answer, refusal or error")));
+  return out;
+}
+
+std::optional<std::string> check_steps_and_signals(const journal_update& update) {
+  if (update.steps.empty() && update.signals.empty())
+    return std::nullopt;
+  if (!update.blocks || !update.resumable)
+    return R"(a wait with steps or signals must set "blocks" and "resumable")";
+  std::set<std::uint32_t> indexes;
+  for (const auto& step : update.steps)
+    if (!indexes.insert(step.index).second || indexes.size() > turn_waits_max)
+      return "a turn starts a step twice, or more than " + std::to_string(turn_waits_max) + " steps";
+  if (!std::ranges::all_of(update.signals, is_name_on_one_line) ||
+      !std::ranges::all_of(update.senders, is_name_on_one_line))
+    return "the type of a signal must be one line of 1 to " + std::to_string(message_type_bytes_max) + " bytes";
+  if (describe_wait(update, 0).size() > wait_details_bytes_max)
+    return "a wait has too many different types of signals; use one type, and put the difference into the content";
+  return std::nullopt;
+}
+
+std::string describe_wait(const journal_update& update, std::size_t wait) {
+  if (!update.resumable || !update.blocks)
+    return {};
+  std::string out;
+  for (const auto& type : update.signals)
+    out += std::string{signal_type_line} + type + "\n";
+  if (!update.signals.empty())
+    for (const auto& bot : update.senders)
+      out += "?from " + bot + "\n";
+  return out.append(wait_line) + std::to_string(wait);
+}
+
+std::size_t wait_in(std::string_view payload) {
+  std::size_t out = 0;
+  if (payload.starts_with(wait_detail_mark))
+    if (const auto at = find_line(payload, wait_line); at != std::string_view::npos)
+      std::from_chars(payload.data() + at + wait_line.size(), payload.data() + payload.size(), out);
+  return out;
+}
+
+std::string_view signals_in(std::string_view payload) {
+  return payload.substr(0, payload.starts_with(wait_detail_mark) ? find_line(payload, wait_line) : 0);
+}
+
+bool is_signal(const actor_mail& mail, std::string_view signals, wall_ms now) {
+  const auto has = [&](const std::string& line) { return find_line(signals, line + "\n") != std::string_view::npos; };
+  const bool is_open = mail.kind == mail_kind::tell || (mail.kind == mail_kind::call && now < mail.deadline);
+  return is_open && !mail.cancels && is_name_on_one_line(mail.type) && has(std::string{signal_type_line} + mail.type) &&
+         (mail.bot.empty() || has("?from " + mail.bot));
+}
+
+actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn) {
+  mail.kind = mail_kind::answer;
+  mail.bot.clear();
+  mail.actor = signal_sender;
+  mail.call = wait_turn;
+  mail.deadline = {};
+  return mail;
+}
+
+actor_mail receipt_of_signal(const actor_mail& call) {
+  return {.kind = mail_kind::answer, .bot = call.bot, .actor = call.actor, .call = call.call, .type = "text"};
+}
+
+} // namespace signet::bots

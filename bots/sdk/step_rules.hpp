@@ -1,0 +1,45 @@
+#pragma once
+// The rules of steps (c.run) and signals that the node and the C++ test environment share. Both resume a handler in the
+// form of an answer.
+
+#include "signet/turn.hpp"
+
+namespace signet::bots {
+
+inline constexpr std::uint64_t step_timeout_ms_max = 86'400'000;
+/// The senders of such answers. That of a step is followed by the step's index.
+inline constexpr std::string_view step_sender = "signet:step/", signal_sender = "signet:signal/";
+/// The types of the refusal for a step that has no attempts left. Its text is the last error.
+inline constexpr std::string_view step_failed_type = "failed", step_late_type = "late";
+
+/// A step from its start until it has an outcome.
+struct step_progress {
+  step_wanted wanted;
+  std::uint32_t failures = 0;
+  wall_ms first_failure{};
+};
+/// Counts an attempt, and returns the answer or refusal for the handler. Nothing: the step gets another attempt.
+std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
+                                        wall_ms now);
+
+/// Why the steps or signals of a suspension are invalid; nothing: they are valid.
+std::optional<std::string> check_steps_and_signals(const journal_update& update);
+
+// The payload of a wait's deadline begins with a line for each type and sender of its signals, and one that identifies
+// the wait. These lines start with this character, and the callees follow.
+inline constexpr char wait_detail_mark = '?';
+inline constexpr std::string_view signal_type_line = "?type ";
+/// `wait`: the length of the journal when the wait began.
+std::string describe_wait(const journal_update& update, std::size_t wait);
+/// 0: the handler is not resumable.
+std::size_t wait_in(std::string_view payload);
+/// The lines for signals. Empty: it awaits none.
+std::string_view signals_in(std::string_view payload);
+/// Whether this tell or call is one of `signals`. A call whose deadline has passed is not.
+bool is_signal(const actor_mail& mail, std::string_view signals, wall_ms now);
+/// As the handler receives it. `wait_turn`: the number of the turn that began the wait.
+actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn);
+/// The empty answer to a call that was taken as a signal.
+actor_mail receipt_of_signal(const actor_mail& call);
+
+} // namespace signet::bots
