@@ -11,6 +11,7 @@ from .journal import find_past
 from .outside import READ_ONLY
 from .protocol import HOUR_MS, Json
 from .serving import serve
+from .steps import Attempt
 from .witness import witness
 
 Declared = TypeVar("Declared", bound=Handler)
@@ -107,6 +108,7 @@ class Bot(Kind):
         super().__init__((), **({} if retry_ms is None else {"retry_ms": retry_ms}))
         self.manifest: Json = {"name": name, **manifest}
         self._kinds: dict[str, Kind] = {}
+        self._cached: dict[int, Invocation] = {}  # the suspended handlers that the node has asked this process to keep
 
     def actor_kind(self, name: str, open_to: Iterable[str] = (), **rule: Any) -> Kind:
         """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them."""
@@ -132,16 +134,23 @@ class Bot(Kind):
 
     def turn(self, request: Json) -> Json:
         """The result for one request, both as in the JSON protocol. Several threads may call it at once."""
-        name = request.get("actor", "").partition("/")[0]
-        kind = self._kinds.get(name) if "actor" in request else self
-        if kind is None:
-            out = {"error": f'this version of the bot has no actor_kind("{name}")'}
+        if "step" in request:
+            attempt = self._prepare_step(request)
+            out = attempt if isinstance(attempt, dict) else attempt.run()
+        elif isinstance(kind := self._find_kind(request), dict):
+            out = kind
         elif "query" in request:
             out = self._run_query(kind, request)
         else:
             past = find_past(request)
             out = {} if past is None else self._run_handler(kind, past, request)
         return {"id": request["id"], **out}
+
+    def _find_kind(self, request: Json) -> Kind | Json:
+        """The kind, or the result that reports its absence."""
+        name = request.get("actor", "").partition("/")[0]
+        kind = self._kinds.get(name) if "actor" in request else self
+        return kind or {"error": f'this version of the bot has no actor_kind("{name}")'}
 
     def _witness(self, request: Json) -> Json:
         return witness(self.turn, request)
@@ -150,9 +159,9 @@ class Bot(Kind):
         if request["query"] not in kind._queries:
             return {"error": f'this version of the bot has no on_query("{request["query"]}") there'}
         c = Context(request, self.manifest["name"])
-        invocation = Invocation(c, [])
+        invocation = Invocation(c, kind._queries[request["query"]], {})
         try:
-            invocation.play(kind._queries[request["query"]])
+            invocation.play([])
             out = invocation.query_result()
         except (Exception, Lacking) as why:
             out = describe(why)
@@ -161,24 +170,61 @@ class Bot(Kind):
         invocation.discard()
         return out
 
-    def _run_handler(self, kind: Kind, past: list[Json], request: Json) -> Json:
+    def _find_invocation(self, kind: Kind, past: list[Json], request: Json) -> Invocation | None:
+        """None: the request omits turns of a handler that is not cached."""
+        if cache := request.get("cache"):
+            for key in cache["drop"]:
+                self._cached.pop(key, None)
+            cached = self._cached.pop(cache["key"], None)
+            if cached and cached.steps_replayed + 1 == cache["from"]:
+                cached.c._now = request
+                return cached
+            if cache["from"]:
+                return None
         c = Context(past[0] if past else request, self.manifest["name"], request)
-        c._handled = kind._handlers
+        c._handled, c._open_to = kind._handlers, sorted(kind._open_to - {""})
         handler, rule = kind._find_handler(c.request)
         rule = {**self._rule, **kind._rule, **rule}
         rule.setdefault("retry_ms", 0 if "attempts" in rule or "attempts_max" in self.manifest else 12 * HOUR_MS)
         if c.failure is not None:
+            for turn in (each for each in (*past, request) if "message" in each):
+                c._take_message(turn)
             c._begin(request)
-            handler, past = kind._handlers.get(None, (_skip, {}))[0], []
-        invocation = Invocation(c, past)
+            handler = kind._handlers.get(None, (_skip, {}))[0]
+        return Invocation(c, handler, rule)
+
+    def _prepare_step(self, request: Json) -> Attempt | Json:
+        """Replays the handler up to the step. If that fails, it returns the result."""
+        if isinstance(kind := self._find_kind(request), dict):
+            return kind
+        past = find_past(request) or []
+        if not (invocation := self._find_invocation(kind, past, request)):
+            return {"needs_journal": True}
         try:
-            invocation.play(handler)
+            step = invocation.find_step(past, request["step"])
+        except (Exception, Lacking, Refused) as why:
+            lacking = invocation.c._lacking
+            return (
+                lacking
+                if lacking and _asks_for_attachment(lacking)
+                else _describe_divergence(invocation, past, describe(why))
+            )
+        if "cache" in request:
+            self._cached[request["cache"]["key"]] = invocation
+        return Attempt(invocation, step)
+
+    def _run_handler(self, kind: Kind, past: list[Json], request: Json) -> Json:
+        if not (invocation := self._find_invocation(kind, past, request)):
+            return {"needs_journal": True}
+        c, rule = invocation.c, invocation.rule
+        try:
+            invocation.play(past if c.failure is None else [])
             out = invocation.result()
         except (Exception, Lacking) as why:
             out = describe(why)
         if c.request is not request:
             lacking = c._lacking
-            out = _describe_divergence(c, past[: invocation.steps_replayed + 1], out)
+            out = _describe_divergence(invocation, past, out)
             c._begin(request)
             if lacking and _asks_for_attachment(lacking):
                 out = c._lacking = lacking
@@ -197,7 +243,10 @@ class Bot(Kind):
             out["rule"] = rule
         if c._outside:
             out["outside"] = c._outside
-        invocation.discard()
+        if "cache" in request and isinstance(out.get("journal"), dict):
+            self._cached[request["cache"]["key"]] = invocation
+        else:
+            invocation.discard()
         return out
 
 
@@ -207,13 +256,14 @@ def _asks_for_attachment(lacking: Json) -> bool:
     return isinstance(request, dict) and request["url"].startswith("signet:file/") and "method" not in request
 
 
-def _describe_divergence(c: Context, steps: list[Json], out: Json) -> Json:
-    """The error for a replay that has stopped in the last of these steps, before the current turn."""
+def _describe_divergence(invocation: Invocation, past: list[Json], out: Json) -> Json:
+    """The error for a replay that has stopped before the current turn."""
+    c, steps = invocation.c, past[: invocation.steps_replayed + 1]
     why = out.get("error", "it ends")
     if c._lacking or why == Lacking.__name__:
         why = "it asks for something that it did not ask for then"
     if c._lacking and "read" in c._lacking and any(step.get("lacks_rows") for step in steps):
         why = "it reads rows that it did not read then; rows that it read were erased"
     trace = {"trace": out["trace"]} if "trace" in out else {}
-    where = f"at step {len(steps)} of its journal"
+    where = f"at step {invocation.steps_replayed + 1} of its journal"
     return {**trace, "error": f"this version of the bot cannot resume a suspended handler: {where}, {why}"}

@@ -3,15 +3,18 @@ from __future__ import annotations
 
 import functools
 import json
-from typing import Any, Container
+from typing import Any, Callable, Container, Iterable
 
-from .errors import Error
+from .errors import Error, place_of_caller
 from .journal import find_past
+from .members import Member, StepFunction
 from .messages import Messages
 from .protocol import CALL_TIMER, HOUR_MS, Json, write_bytes
-from .tables import encode_key
+from .steps import bind_variables, check_takes_key, make_policy
+from .suspension import Suspension
+from .tables import Table, encode_key
 from .values import check_value
-from .waits import Call, Group, Member, Suspension, Timeout, Wait
+from .waits import Call, Group, Question, Single, Tells, Timeout, Wait
 
 NO_KEY = object()
 
@@ -29,6 +32,8 @@ class Context(Messages):
     def __init__(self, request: Json, name: str = "", now: Json | None = None) -> None:
         self._unawaited: dict[Wait, str] = {}  # with the places at which they were created
         self._handled: Container[str | None] = ("timer:",)  # the events for which its kind has handlers
+        self._open_to: list[str] = []
+        self._is_resumable = False  # the node may ask this process to keep the suspended handler
         self._suspension: Suspension | None = None
         self._awaits_while_closing: int | None = None  # None until the suspended handler is closed
         super().__init__(request, name, now)
@@ -40,7 +45,7 @@ class Context(Messages):
 
         Mail that is not `personal`, and the answer to it, is delivered even if its person is erased meanwhile.
         """
-        mail = self._make_mail(kind, key, what, type, personal)
+        mail = {**self._address(kind, key), **self._content(what, type, personal)}
         if after is not None:
             self._need_workflows("a delayed tell")
             mail["due_ms"] = self.now_ms + max(0, _milliseconds(after))
@@ -53,15 +58,68 @@ class Context(Messages):
 
         Waiting ends the turn. With the answer, the handler is replayed from its start, and the earlier steps have no effect.
         """
-        return Call(self, self._make_mail(kind, key, what, type, personal), max(1, _milliseconds(within_ms)))
+        mail = {**self._address(kind, key), **self._content(what, type, personal), "kind": "call"}
+        return Call(self, Member(max(1, _milliseconds(within_ms)), mail, created_at=(self.request, len(self._mail))))
+
+    def run(
+        self,
+        name: str,
+        function: Callable[[str], Any],
+        *,
+        timeout_ms: float = 600_000,
+        attempts: int | None = None,
+        retry_ms: float | None = None,
+    ) -> Call:
+        """A step: `await` runs `function(idempotency_key)` outside of the turn, and gives its recorded result.
+
+        The function may block or be async, and returns a JSON value or bytes. If it raises CallFailed, so does the await.
+        Other exceptions and timeouts are retried, for 12 hours unless `attempts` or `retry_ms` is given. The function runs
+        in another process, on a replayed copy of the handler, so only its result reaches the handler.
+        """
+        self._need_workflows("c.run")
+        if not (isinstance(name, str) and name and callable(function)):
+            raise Error('c.run takes a name and a function, as in c.run("charge", lambda key: charge(order, key))')
+        check_takes_key(function)
+        policy = make_policy(_milliseconds(timeout_ms), attempts, None if retry_ms is None else _milliseconds(retry_ms))
+        return Call(self, Member(step=StepFunction(name, bind_variables(function), policy, place_of_caller())))
+
+    def signal(self, type: str) -> Call:
+        """`await` gives the text or JSON value of the next tell or call of this type, which may already be in the mailbox."""
+        self._need_workflows("c.signal")
+        if not self.actor:
+            raise Error("only an actor receives signals; in a conversation, use c.ask")
+        if not (isinstance(type, str) and type):
+            raise Error('c.signal takes the type of a mail, as in c.signal("Decide")')
+        return Call(self, Member(signal=type))
+
+    def ask(self, question: str, type: str = "text", fields: Iterable[Json] = ()) -> Wait:
+        """Sends a question to the person. `await` gives their next text, or their next object of this `type`.
+
+        `fields` describes a form, such as [{"name": "age", "kind": "number"}].
+        """
+        self._need_workflows("c.ask")
+        if self.actor:
+            raise Error("an actor cannot wait for a person; ask in the conversation")
+        if type == "text":
+            self.reply(question)
+        else:
+            self.reply_object("Ask", {"type": type, "question": question, "fields": list(fields)})
+        return Question(self, type)
+
+    def tell_many(
+        self, kind: str, keys: Iterable[Any] | Table, what: Any, type: str = "text", personal: bool = True
+    ) -> Wait:
+        """`await` tells each actor in a list, or one for each key of a table, over as many turns as that takes."""
+        self._need_workflows("c.tell_many")
+        return Tells(self, kind, keys, self._content(what, type, personal))
 
     def sleep(self, duration_ms: float) -> Wait:
         """A wait that ends after this time. Nothing else is handled meanwhile, as during a call."""
         self._need_workflows("c.sleep")
-        return Member(self, max(0, _milliseconds(duration_ms)))
+        return Single(self, Member(max(0, _milliseconds(duration_ms))))
 
     def all(self, *waits: Any) -> Wait:
-        """Starts calls and sleeps, or one list of them. When all have ended, it raises the first failure or gives the list of results."""
+        """Starts up to 10,000 waits, or one list of them. When all have ended, it raises the first failure or gives the list of results."""
         return Group(self, "all", waits)
 
     def first(self, *waits: Any) -> Wait:
@@ -111,11 +169,10 @@ class Context(Messages):
         bot, _, kind = kind.rpartition("/")
         return {"bot": "" if bot == self._name else bot, "actor": f"{kind}/{encode_key(key, True)}"}
 
-    def _make_mail(self, kind: str, key: Any, what: Any, type: str, personal: bool) -> Json:
+    def _content(self, what: Any, type: str, personal: bool) -> Json:
         if type != "text":
             check_value(what, "a tell or a call", False)
         return {
-            **self._address(kind, key),
             "about": self.user or "",
             "type": type,
             **write_bytes(what if type == "text" else json.dumps(what), "text"),
@@ -127,15 +184,15 @@ class Context(Messages):
             raise Error("a handler has one wait at a time; use c.all or c.first")
         if not suspension.is_lone_call and not self._uses_journal:
             raise Error("a handler that an earlier release has suspended can only await single calls")
-        self._suspension = suspension
-        suspension.start(self.request)
-        if suspension.is_lone_call and suspension.calls[0]._created_at[0] is self.request:
+        suspension.start(self)
+        self._suspension, first = suspension, suspension.members[0]
+        if suspension.is_lone_call and first.created_at[0] is self.request:
             # It precedes the tells that the handler has made between c.call() and the await, as in release 0.2.0.
-            self._mail.insert(suspension.calls[0]._created_at[1], suspension.calls[0]._mail)
+            self._mail.insert(first.created_at[1], first.mail)
         else:
-            self._mail += [each._mail for each in suspension.calls]
+            self._mail += suspension.mail
         if not self._uses_journal:
-            self.remind(CALL_TIMER, suspension.calls[0]._duration_ms, suspension.awaits)
+            self.remind(CALL_TIMER, first.duration_ms, suspension.awaits)
 
     @functools.cached_property
     def _uses_journal(self) -> bool:

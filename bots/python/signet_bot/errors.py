@@ -6,10 +6,11 @@ import os
 import re
 import sys
 import traceback
+import types
 
 LATE, CANCELLED = "There was no answer in time.", "The invocation was cancelled."
-NO_ASYNCIO = "a handler has no asyncio event loop; use c.sleep, c.all or c.first, or put asyncio.run inside c.effect"
-NOT_AWAITABLE = "only c.call, c.sleep, c.all, c.first, c.timeout and async functions can be awaited; remove this await"
+NO_ASYNCIO = "a handler has no asyncio event loop; use c.sleep, c.all or c.first, or pass an async function to c.run"
+NOT_AWAITABLE = "only async functions and waits, such as c.run, c.call and c.sleep, can be awaited; remove this await"
 
 
 class Error(Exception):
@@ -17,7 +18,7 @@ class Error(Exception):
 
 
 class CallFailed(Exception):
-    """The callee has refused or failed, the call would deadlock, the wait is `late`, or this invocation was `cancelled`.
+    """A step has failed finally, the callee has refused or failed, the call would deadlock, the wait is `late`, or this invocation was `cancelled`.
 
     A handler that does not catch it refuses its input with the same sentence.
     """
@@ -54,9 +55,14 @@ def _advice_for(why: BaseException) -> str:
     return ""
 
 
-def place_of_caller() -> str:
-    """The file and line of the innermost frame outside this package."""
+def frame_of_caller() -> types.FrameType:
+    """The innermost frame outside this package."""
     frame = sys._getframe()
     while frame.f_back and frame.f_globals.get("__package__") == __package__:
         frame = frame.f_back
+    return frame
+
+
+def place_of_caller() -> str:
+    frame = frame_of_caller()
     return f"{frame.f_code.co_filename}:{frame.f_lineno}"

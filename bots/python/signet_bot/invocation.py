@@ -12,10 +12,11 @@ from .context import Context
 from .coroutines import watch_unawaited
 from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .journal import join_state, split_state
+from .members import StepFunction
 from .outside import READ_ONLY
 from .protocol import CALL_TIMER, Json, address_of
+from .suspension import AWAITS_GROUP
 from .values import check_stored, containers
-from .waits import AWAITS_GROUP
 
 Handler = Callable[[Context], Any]
 
@@ -24,6 +25,7 @@ DIVERGENCES = (
     "it sends other contents in a call or a tell",
     "it makes another HTTP request under the same name",
 )
+PARTS_CHECKED_EACH_TURN_MAX = 256  # with more, only the last turn checks them, which keeps the cost linear
 NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, and no caller or user can be told"
 RETURNED_VALUE = (
     "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
@@ -31,27 +33,48 @@ RETURNED_VALUE = (
 
 
 class Invocation:
-    def __init__(self, c: Context, past: list[Json]) -> None:
-        self.c, self.past = c, past
+    def __init__(self, c: Context, handler: Handler, rule: Json) -> None:
+        self.c, self._handler, self.rule = c, handler, rule
+        self._past: list[Json] = []  # only without a journal
+        self._newest = c.request  # of the turns that the handler has seen
+        self._has_started = self._is_checked = self._has_refused = False
         self._cancels: list[Json] = []  # of the wait that has ended in this turn
         self._continues = False  # the cause of this turn has not ended the wait
         self._has_lacked_rows = False
-        self._earlier_states: list[Any] = []
-        self._earlier_parts: list[tuple[Any, Any]] = []
+        self._earlier_parts: dict[int, tuple[Any, Any]] = {}  # of earlier states, each with a shallow copy
         self._running: Any = None
         self._has_returned_value = False
         self.steps_replayed = 0
 
-    def play(self, handler: Handler) -> None:
+    def __del__(self) -> None:
+        self.discard()
+
+    def find_step(self, past: list[Json], index: int) -> StepFunction:
+        """Replays more turns, and returns a member of the wait in which they end."""
+        if past:
+            with watch_unawaited():
+                self._run(past)
+            self._check_step(past[-1])
+            self._is_checked = True
+        assert self.c._suspension
+        if not (step := self.c._suspension.members[index].step):
+            raise Error("it has no such step")
+        self.c._is_in_effect = True
+        return step
+
+    def play(self, past: list[Json]) -> None:
+        """Replays the turns that the handler has not seen yet, and runs the current one."""
+        self._past = [] if "journal" in self.c._now else past
         try:
             with watch_unawaited() as unawaited:
-                waits = self._run(handler)
+                waits = self._run([*past, self.c._now])
             if unawaited:
                 raise Error(f"the async function {unawaited[0]} was called without await, so it did not run")
             self._check_awaits(waits)
             self._check_earlier_states()
-            self._check_returned_value(handler)
+            self._check_returned_value(self._handler)
         except (Refused, CallFailed) as why:
+            self._has_refused = True
             self._warn_about_tells()
             self.undo()
             self._refuse(why)
@@ -66,21 +89,26 @@ class Invocation:
         c._undo()
         c.state, c._awaits_while_closing = state, 0
         c._lacking = {"begin": True}  # no effect runs, and no row is read
+        running, self._running = self._running, None
         with watch_unawaited(), contextlib.suppress(Exception, Refused, Lacking):
-            self._running.close()
+            running.close()
 
-    def _run(self, handler: Handler) -> bool:
-        """True: the handler waits."""
-        running = self._running = handler(self.c)
+    def _start(self) -> bool:
+        self._has_started = True
+        running = self._running = self._handler(self.c)
         if isinstance(running, (types.GeneratorType, types.AsyncGeneratorType)):
             raise Error(
                 "the handler contains yield, so it did not run; declare it with def or async def, without yield"
             )
-        waits = self._resume()
-        for then, request in zip(self.past, [*self.past[1:], self.c._now]):
+        return self._resume()
+
+    def _run(self, turns: list[Json]) -> bool:
+        """True: the handler waits."""
+        waits, turns = (True, turns) if self._has_started else (self._start(), turns[1:])
+        for request in turns:
             if not waits:
                 raise Error("it ends")
-            has_wait_ended = self._advance(then, request)
+            has_wait_ended = self._advance(request)
             self.steps_replayed += 1
             if has_wait_ended:
                 waits = self._resume()
@@ -136,21 +164,21 @@ class Invocation:
         elif not (isinstance(why, CallFailed) and why.cancelled):
             raise Error(NOBODY_TO_TELL) from None
 
-    def _advance(self, then: Json, request: Json) -> bool:
-        """Moves from the recorded turn `then` to the next one. True: the wait has ended, and the handler continues."""
+    def _advance(self, request: Json) -> bool:
+        """Moves to the next turn. True: the wait has ended, and the handler continues."""
         c, suspension = self.c, self.c._suspension
-        self._check_step(then)
+        if not self._is_checked:
+            self._check_step(self._newest)
         assert suspension
+        self._newest, self._is_checked = request, request is c._now
         if not self._continues:
             c._known_state = json.dumps(c.state)
-            self._earlier_states.append(c.state)
+            self._earlier_parts.update({at: (part, part.copy()) for at, part in containers(c.state).items()})
         self._continues = not suspension.take(request)
-        if request is c._now:
-            self._earlier_parts = [(part, part.copy()) for part in containers(self._earlier_states).values()]
         if request is c._now or not self._continues:
             c._begin(request)
         if not self._continues:
-            self._cancels, c._suspension = suspension.cancel_unfinished_calls(), None
+            self._cancels, c._suspension = suspension.mail, None
         return not self._continues
 
     def _fingerprint(self) -> str:
@@ -162,6 +190,8 @@ class Invocation:
             [(each.get("kind"), address_of(each), each.get("type")) for each in mail],
             *(c._suspension.shape() if c._suspension else ()),
         ]
+        if c._suspension and c._suspension.kind == "ask" and not asked[0]:  # it continues on the newest release
+            return "ask"
         parts = [asked, [each.get("text", each.get("base64")) for each in mail]]
         if (
             c._requests and not c._has_read_settings
@@ -173,6 +203,8 @@ class Invocation:
         """Raises Error if this turn asks for something else than it did then."""
         c, callee = self.c, then["calls"]
         if not c._suspension or c._suspension.awaits != callee:
+            if callee != AWAITS_GROUP and "/" not in callee:
+                raise Error(f"where {callee} was asked for, it does something else")
             did = (
                 "waited for a group, a sleep or a timeout" if callee == AWAITS_GROUP else "called " + callee.lstrip("/")
             )
@@ -191,21 +223,24 @@ class Invocation:
                     raise Error(sentence + cause)
 
     def _check_earlier_states(self) -> None:
-        changed = [part for part, before in self._earlier_parts if part != before]
+        if self.c._is_resumable and self.c._suspension and len(self._earlier_parts) > PARTS_CHECKED_EACH_TURN_MAX:
+            return
+        changed = [part for part, before in self._earlier_parts.values() if part != before]
         if changed and not {id(part) for part in changed} <= containers(self.c.state).keys():
             raise Error("what c.state gave before an await was written to after it; read c.state again")
 
     def result(self) -> Json:
         c, suspension = self.c, self.c._suspension
         if suspension and self._continues:
-            return {"journal": {**suspension.journal_fields(), "continues": True, "fingerprint": ""}}
+            update = {**self._journal_fields(), "continues": True, "fingerprint": ""}
+            return {"journal": update, **({"mail": suspension.mail} if suspension.mail else {})}
         if c.state != json.loads(c._state_before):
             check_stored(c.state, "the state")
         if not suspension and not c._answered:
             c._answer(*(("answer", "") if c.failure is None else ("refusal", "This could not be done.")))
         out = {
             "send": c._sent,
-            "timers": [{"name": CALL_TIMER}] * bool(self.past and not c._uses_journal) + c._timers,
+            "timers": [{"name": CALL_TIMER}] * bool(self._past and not c._uses_journal) + c._timers,
             "seal": c._seals,
             "mail": self._cancels + c._mail,
             "rows": list(c._changed.values()),
@@ -227,23 +262,27 @@ class Invocation:
 
     def _journal_update(self) -> Json | str | None:
         c = self.c
-        if not (c._suspension or self.past) or not c._uses_journal:
+        if not (c._suspension or self.steps_replayed) or not c._uses_journal:
             return None
         if not c._suspension:
-            return "end"
+            return "keep" if self._has_refused and "message" in c._now else "end"  # a refused answer is awaited again
         keeps_state = c._state_before != c._known_state
-        return {**c._suspension.journal_fields(), "fingerprint": self._fingerprint(), "keeps_state": keeps_state}
+        return {**self._journal_fields(), "fingerprint": self._fingerprint(), "keeps_state": keeps_state}
+
+    def _journal_fields(self) -> Json:
+        assert self.c._suspension
+        return {**self.c._suspension.journal_fields(), **({"resumable": True} if self.c._is_resumable else {})}
 
     def _turns_in_state(self) -> list[Json]:
         """Without a journal, a suspended handler is stored in the state."""
         c = self.c
         if not c._suspension:
-            return [] if self.past else split_state(c.request)[1]
+            return [] if self.steps_replayed else split_state(c.request)[1]
         if c._uses_journal:
             return []
         left_out = ("id", "config", "contract", "begun", "moved", "checkpoints", "sent")
         this = {name: value for name, value in c.request.items() if name not in left_out}
         return [
-            *self.past,
+            *self._past,
             {**this, "state": split_state(this)[0], "outside": c._outside, "calls": c._suspension.awaits},
         ]

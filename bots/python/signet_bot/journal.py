@@ -22,8 +22,8 @@ def join_state(state: Any, past: list[Json]) -> Any:
 
 def find_past(request: Json) -> list[Json] | None:
     """The turns of the handler that this request resumes. None: it is an answer for which nobody waits any more."""
-    if "journal" in request:
-        return [_read_step(step) for step in request["journal"]]
+    if "journal" in request or "cache" in request:
+        return [_read_step(step) for step in request.get("journal", ())]
     mail, timer, past = request.get("mail", {}), request.get("timer", {}), split_state(request)[1]
     if mail.get("kind") in ("answer", "refusal"):
         is_awaited = past and (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), address_of(mail))

@@ -12,6 +12,10 @@ CALL_TIMER = "signet:call"
 CONTRACT_OF_JOURNALS = 3
 HOUR_MS = 3_600_000
 WAITS_MAX = 100
+MEMBERS_MAX = 10_000  # of c.all, which starts them over several turns
+NO_DEADLINE = 2**53 - 1
+# The senders of the answers with which steps and signals resume a handler.
+STEP_SENDER, SIGNAL_SENDER = "signet:step/", "signet:signal/"
 
 
 def read_bytes(fields: Json, text_field: str) -> bytes:

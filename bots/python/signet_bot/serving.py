@@ -10,10 +10,12 @@ import stat
 import sys
 import threading
 import traceback
-from typing import TYPE_CHECKING, BinaryIO, Callable, Iterable
+from typing import TYPE_CHECKING, BinaryIO, Callable, Iterable, Iterator
 
 from .checkpoint_socket import checkpoint_socket
+from .protocol import Json
 from .row_socket import row_socket
+from .step_threads import StepThreads
 
 if TYPE_CHECKING:
     from .bot import Bot
@@ -58,8 +60,8 @@ def serve(bot: Bot) -> None:
             results.write(line)
             results.flush()
 
-    def handle(line: bytes) -> None:
-        write(result := turn(json.loads(line)))
+    def handle(request: Json) -> None:
+        write(result := turn(request))
         if result.get("error") == "MemoryError":  # only the end of the process frees what was leaked
             sys.exit("no memory is left: this process ends, for another to begin")
 
@@ -70,21 +72,32 @@ def serve(bot: Bot) -> None:
     flush_log()
     row_socket.open()
     checkpoint_socket.open()
-    requests = os.fdopen(os.dup(0), "rb")
+    requests = _serve_steps(bot, os.fdopen(os.dup(0), "rb"), StepThreads(write))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
     threading.stack_size(THREAD_STACK_BYTES)
     if (parallel := bot.manifest.get("parallel", 1)) > 1:
         return _handle_in_threads(handle, requests, parallel)
-    for line in requests:
-        handle(line)
+    for request in requests:
+        handle(request)
 
 
-def _handle_in_threads(handle: Callable[[bytes], None], requests: Iterable[bytes], count: int) -> None:
+def _serve_steps(bot: Bot, lines: Iterable[bytes], threads: StepThreads) -> Iterator[Json]:
+    """Gives the other requests. Steps are prepared in order, because each one may rely on the replay for the one before."""
+    for request in map(json.loads, lines):
+        if "stop" in request:
+            threads.stop(request["id"])
+        elif "step" in request:
+            threads.start(request["id"], bot._prepare_step(request))
+        else:
+            yield request
+
+
+def _handle_in_threads(handle: Callable[[Json], None], requests: Iterable[Json], count: int) -> None:
     import concurrent.futures  # most bots do not need to pay for this import
 
-    def handle_or_exit(line: bytes) -> None:
+    def handle_or_exit(request: Json) -> None:
         try:
-            handle(line)
+            handle(request)
         except BaseException as why:  # the main thread is blocked in a read, so the process must end from here
             try:
                 print(why if isinstance(why, SystemExit) else traceback.format_exc(), file=sys.stderr, flush=True)
@@ -93,9 +106,9 @@ def _handle_in_threads(handle: Callable[[bytes], None], requests: Iterable[bytes
 
     with concurrent.futures.ThreadPoolExecutor(count) as pool:
         pool.submit(int).result()  # without any thread, the process fails here
-        for line in requests:
+        for request in requests:
             with contextlib.suppress(RuntimeError):  # no memory for another thread: the turn waits for one that exists
-                pool.submit(handle_or_exit, line)
+                pool.submit(handle_or_exit, request)
 
 
 def _make_log_flusher() -> Callable[[], None]:

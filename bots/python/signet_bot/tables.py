@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Iterator
 
 from .errors import CallFailed, Error
 from .protocol import Json
@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 Rows = list[tuple[Any, Any]]
 NO_LIMIT = 2**32 - 1
+# In the key of a row, it follows a text that would otherwise be read as a number. It sorts before every printable character.
+TEXT_MARK = "\x1f"
 
 
 def encode_key(key: Any, is_stored: bool = False) -> str:
@@ -30,6 +32,12 @@ def encode_key(key: Any, is_stored: bool = False) -> str:
     return key
 
 
+def _encode_row_key(key: Any) -> str:
+    if isinstance(key, (tuple, list)):
+        return "\t".join(map(_encode_row_key, key))
+    return encode_key(key) + TEXT_MARK * (isinstance(key, str) and _decode_part(key) != key)
+
+
 def decode_key(text: str) -> Any:
     parts = [_decode_part(part) for part in text.split("\t")]
     return parts[0] if len(parts) == 1 else tuple(parts)
@@ -38,7 +46,7 @@ def decode_key(text: str) -> Any:
 def _decode_part(part: str) -> str | int:
     if re.fullmatch("-?[0-9]{20}", part) and 2**63 * (part[0] == "-") <= (bits := int(part[-20:])) < 2**64:
         return bits - 2**64 * (part[0] == "-")
-    return part
+    return part.removesuffix(TEXT_MARK)
 
 
 class Table:
@@ -50,12 +58,14 @@ class Table:
         self._c, self._name = c, name
 
     def find(self, key: Any) -> Any:
-        return next((value for _, value in self._read(encode_key(key), encode_key(key) + "\1", 1)), None)
+        name = self._locate(key, "\1")
+        return next((value for _, value in self._read(name, name + "\1", 1)), None)
 
     def put(self, key: Any, value: Any, about: str | None = None) -> None:
         """The row is erased with the person whom it is `about`. Name the person each time. A value of None deletes it."""
         check_stored(value, "a row")
-        key, about = f"{self._name}/{encode_key(key, value is not None)}", about if self._c.actor else self._c.user
+        name = self._locate(key, "\1") if value is None else _encode_row_key(key)
+        key, about = f"{self._name}/{name}", about if self._c.actor else self._c.user
         self._c._changed[key] = {"key": key, "value": copy_value(value), **({"about": about} if about else {})}
 
     def erase(self, key: Any) -> None:
@@ -65,18 +75,33 @@ class Table:
         return self._read("", None, limit)
 
     def range(self, start: Any, before: Any, limit: int = NO_LIMIT) -> Rows:
-        return self._read(encode_key(start), encode_key(before), limit)
+        return self._read(self._locate(start, "\n"), self._locate(before, "\n"), limit)
 
     def after(self, key: Any, limit: int = NO_LIMIT) -> Rows:
-        return self._read(encode_key(key) + "\1", None, limit)
+        return self._read(_encode_row_key(key) + "\1", None, limit)
 
     def under(self, parts: Any, limit: int = NO_LIMIT) -> Rows:
-        return self._read(encode_key(parts), encode_key(parts) + "\n", limit)
+        name = self._locate(parts, "\n")
+        return self._read(name, name + "\n", limit)
+
+    def _locate(self, key: Any, end: str) -> str:
+        """Earlier releases stored a text of twenty digits without the mark, and found it again by that text."""
+        marked, plain = _encode_row_key(key), encode_key(key)
+        is_earlier = marked != plain and not self._read(marked, marked + end, 1) and self._read(plain, plain + end, 1)
+        return plain if is_earlier else marked
+
+    def _keys(self, page_size: int) -> Iterator[Any]:
+        """Reads a page only when its first key is needed."""
+        rows = self.all(page_size)
+        while rows:
+            yield from (key for key, _ in rows)
+            rows = self.after(rows[-1][0], page_size) if len(rows) == page_size else []
 
     def _read(self, start: str, before: str | None, limit: int) -> Rows:
         c, at = self._c, f"{self._name}/{start}"
         end = f"{self._name}0" if before is None else f"{self._name}/{before}"  # 0 follows the slash
         out: list[Json] = []
+        c._has_read_rows = True
         while at < end and len(out) < limit:
             known = next((each for each in c.request.get("ranges", ()) if each["from"] <= at < each["before"]), None)
             known = known or c._read_rows({"from": at, "before": end, "max": limit - len(out)})

@@ -33,6 +33,10 @@ class Turn:
         self.failure: str | None = self._now.get("given_up")
         self._begin(request)
 
+    def _take_message(self, request: Json) -> None:
+        """The answer of the person replaces the cause."""
+        self.message, self.timer, self.sealed = request["message"], None, None
+
     def _begin(self, request: Json) -> None:
         self.request = request
         #: When this turn began, in ms since 1970.
@@ -43,7 +47,7 @@ class Turn:
         self._recorded_bytes: int | None = None  # is computed for the first new effect
         self._asked: set[str] = set()
         self._requests: list[Any] = []
-        self._is_in_effect = False
+        self._is_in_effect = self._has_read_rows = False
         self._failed_outside: tuple[str, BaseException] | None = None  # the name of the effect, and its exception
         self._final_error: str | None = None  # the turn gets no further attempt
         self._lacking: Json | None = None

@@ -1,25 +1,29 @@
-"""What a handler can await: calls, sleeps, and groups of them."""
+"""What a handler can await."""
 from __future__ import annotations
 
-import json
-from typing import TYPE_CHECKING, Any, Generator
+import itertools
+from typing import TYPE_CHECKING, Any, Generator, Iterable, Iterator
 
-from .errors import CANCELLED, LATE, CallFailed, Error, place_of_caller
-from .protocol import WAITS_MAX, Json, address_of, as_text, read_bytes
+from .errors import Error, place_of_caller
+from .members import Member
+from .protocol import MEMBERS_MAX, WAITS_MAX, Json, read_bytes
+from .steps import CONTEXT_IN_STEP
+from .suspension import OpenQuestion, Suspension
+from .tables import Table
 
 if TYPE_CHECKING:
     from .context import Context
 
-AWAITS_GROUP = "signet:wait"
 AWAITS_WHILE_CLOSING_MAX = 1_000
-# The number of a call is the number of its turn, plus these.
-MEMBER_STEP, DISCARDS_LATE_ANSWER = 2**40, 2**50
+PAGE_TELLS_MAX, PAGE_BYTES_MAX, KEY_BYTES_MAX = 200, 192 * 1024, 250
 
 
 class Wait:
     """It starts nothing until it is awaited, alone or as a part of another wait, and it is awaited exactly once."""
 
     def __init__(self, c: Context) -> None:
+        if c._is_in_effect and "step" in c._now:
+            c._fail_finally(CONTEXT_IN_STEP)
         self._c = c
         c._unawaited[self] = place_of_caller()
 
@@ -45,65 +49,42 @@ class Wait:
         raise NotImplementedError
 
 
-class Member(Wait):
-    """A call or a sleep."""
+class Single(Wait):
+    """A wait that can be a member of a group."""
 
-    def __init__(self, c: Context, duration_ms: int) -> None:
+    def __init__(self, c: Context, member: Member) -> None:
         super().__init__(c)
-        self._duration_ms, self._due_ms, self._has_ended = duration_ms, 0, False
+        self._member = member
 
     def _suspension(self) -> Suspension:
-        return Suspension("one", [self])
-
-    def _expire(self) -> None:
-        self._has_ended = True
-
-    def _value(self) -> Any:
-        return None
+        return Suspension("one", [self._member])
 
 
-class Call(Member):
-    """After the wait that contains it has ended in any way, it tells what became of this call."""
-
-    def __init__(self, c: Context, mail: Json, within_ms: int) -> None:
-        super().__init__(c, within_ms)
-        self._mail: Json = {**mail, "kind": "call"}
-        self._created_at = c.request, len(c._mail)
-        self._answer: Json | None = None
-        self._failure: CallFailed | None = None  # applies while there is no answer
+class Call(Single):
+    """A call, a step or a signal. After the wait that contains it has ended in any way, it tells what became of it."""
 
     def succeeded(self) -> bool:
-        return bool(self._answer and self._answer["kind"] == "answer" and self._answer["type"])
+        return self._member.succeeded()
 
     def result(self) -> Any:
-        """The reply: a text, or the JSON value of an object. Raises CallFailed if the call has not succeeded."""
-        if not self._answer:
-            raise self._failure or Error("a call has no result before it is awaited")
-        text: Any = as_text(read_bytes(self._answer, "text"))
-        if not self.succeeded():
-            raise CallFailed(text or "The answer was erased.")
-        return text if self._answer["type"] == "text" else json.loads(text)
-
-    _value = result
-
-    def _expire(self) -> None:
-        self._has_ended, self._failure = True, CallFailed(LATE, late=True)
+        """What awaiting it alone would give or raise."""
+        return self._member.result()
 
 
 class Group(Wait):
     def __init__(self, c: Context, kind: str, waits: tuple[Any, ...]) -> None:
         c._need_workflows("c." + kind)
         members = list(waits[0] if len(waits) == 1 and hasattr(waits[0], "__iter__") else waits)
-        if not all(isinstance(each, Member) for each in members):
-            raise Error(f"c.{kind}: a group holds only calls and sleeps")
-        if len(members) > WAITS_MAX:
-            raise Error(f"c.{kind} has more than {WAITS_MAX} calls and sleeps")
+        if not all(isinstance(each, Single) for each in members):
+            raise Error(f"c.{kind}: a group holds only calls, steps, signals and sleeps")
+        if len(members) > (limit := MEMBERS_MAX if kind == "all" else WAITS_MAX):
+            raise Error(f"c.{kind} has more than {limit} waits")
         if kind == "first" and not members:
             raise Error("c.first needs at least one call or sleep")
         for each in members:
             each._use()
         super().__init__(c)
-        self._kind, self._members = kind, members
+        self._kind, self._members = kind, [each._member for each in members]
 
     def _suspension(self) -> Suspension:
         return Suspension(self._kind, self._members)
@@ -113,7 +94,7 @@ class Timeout(Wait):
     def __init__(self, c: Context, wait: Wait, duration_ms: int) -> None:
         c._need_workflows("c.timeout")
         if not isinstance(wait, Wait):
-            raise Error("c.timeout takes the value of c.call, c.sleep, c.all or c.first, without await")
+            raise Error("c.timeout takes a wait, such as the value of c.call or c.all, without await")
         wait._use()
         super().__init__(c)
         self._wait, self._duration_ms = wait, duration_ms
@@ -124,90 +105,47 @@ class Timeout(Wait):
         return suspension
 
 
-class Suspension:
-    """A wait in progress. Each turn brings it one answer, deadline or cancellation, and a replay brings them in the same order."""
+class Question(Wait):
+    """It need not be awaited. The person's answer then goes to its own handler."""
 
-    def __init__(self, kind: str, members: list[Member]) -> None:
-        self.kind, self.members = kind, members
-        self.calls = [each for each in members if isinstance(each, Call)]
-        self.timeouts_ms: list[int] = []  # points in time
-        self._interruption: CallFailed | None = None
+    def __init__(self, c: Context, type: str) -> None:
+        self._c, self._type, self._is_used = c, type, False
 
-    @property
-    def is_lone_call(self) -> bool:
-        return self.kind == "one" and bool(self.calls) and not self.timeouts_ms
+    def _use(self) -> None:
+        if self._is_used:
+            raise Error("a question is awaited at most once")
+        self._is_used = True
 
-    @property
-    def awaits(self) -> str:
-        return address_of(self.calls[0]._mail) if self.is_lone_call else AWAITS_GROUP
+    def _suspension(self) -> Suspension:
+        return OpenQuestion(self._c, self._type)
 
-    def shape(self) -> list[Any]:
-        """The part of the fingerprint that describes a group. It has no durations, so they can depend on settings."""
-        return [] if self.is_lone_call else [self.kind, [isinstance(each, Call) for each in self.members]]
 
-    def start(self, request: Json) -> None:
-        number = request["number"] + DISCARDS_LATE_ANSWER * (self.kind == "first")
-        for index, each in enumerate(self.members):
-            each._due_ms = request["now_ms"] + each._duration_ms
-            if isinstance(each, Call):
-                each._mail.update(call=number + index * MEMBER_STEP, deadline_ms=each._due_ms)
+class Tells(Wait):
+    """Sends a tell to any number of actors, with one page of them in each turn."""
 
-    def journal_fields(self) -> Json:
-        if self.is_lone_call:
-            return {"awaits": self.awaits}
-        callees = [address_of(each._mail) for each in self._unfinished_calls() if self.kind != "first"]
-        fields = {"awaits": AWAITS_GROUP, "blocks": True, "deadline_ms": self._deadline_ms()}
-        return {**fields, "callees": callees} if callees else fields
+    def __init__(self, c: Context, kind: str, keys: Iterable[Any] | Table, content: Json) -> None:
+        if isinstance(keys, (str, bytes, set, frozenset)):
+            raise Error("c.tell_many takes a list of keys or a table; sort a set, because its order can change")
+        self._page_size = max(
+            1, min(PAGE_TELLS_MAX, PAGE_BYTES_MAX // (len(read_bytes(content, "text")) + KEY_BYTES_MAX))
+        )
+        addresses = (
+            c._address(kind, key) for key in (keys._keys(self._page_size) if isinstance(keys, Table) else keys)
+        )
+        # An invalid key in a list fails here, before anybody is told.
+        self._addresses: Iterator[Json] = addresses if isinstance(keys, Table) else iter(list(addresses))
+        self._content = content
+        super().__init__(c)
 
-    def take(self, request: Json) -> bool:
-        """Whether the wait has ended with the cause of this turn."""
-        mail = request.get("mail")
-        if mail and mail.get("cancelled"):
-            return self._interrupt(CallFailed(CANCELLED, cancelled=True))
-        if mail:
-            self._take_answer(mail)
-            return self._is_complete()
-        # A duration may have come from a setting that has changed since. The deadline still has to end something.
-        now_ms = max(request["timer"]["due_ms"], self._deadline_ms())
-        for each in self.members:
-            if not each._has_ended and each._due_ms <= now_ms:
-                each._expire()
-        if self._is_complete():
-            return True
-        return any(each <= now_ms for each in self.timeouts_ms) and self._interrupt(CallFailed(LATE, late=True))
+    def __await__(self) -> Generator[None, None, None]:
+        c = self._c
+        self._use()
+        c._is_resumable = True
+        if c._mail or c._changed or c._has_read_rows:  # a page may not fit this turn
+            yield from c.sleep(0).__await__()
+        while page := list(itertools.islice(self._addresses, self._page_size)):
+            c._mail += [{**address, **self._content} for address in page]
+            yield from c.sleep(0).__await__()
 
-    def cancel_unfinished_calls(self) -> list[Json]:
-        """The mail for the calls that are still open when the wait has ended."""
-        calls = self._unfinished_calls()
-        for each in calls:
-            each._failure = self._interruption or CallFailed(LATE, late=True)
-        return [{"kind": "cancel", **{name: each._mail[name] for name in ("bot", "actor", "call")}} for each in calls]
-
-    def result(self) -> Any:
-        if self._interruption:
-            raise self._interruption
-        if self.kind == "all":
-            return [each._value() for each in self.members]
-        index = next(index for index, each in enumerate(self.members) if each._has_ended)
-        return (index, self.members[index]._value()) if self.kind == "first" else self.members[index]._value()
-
-    def _take_answer(self, mail: Json) -> None:
-        index = mail["call"] % DISCARDS_LATE_ANSWER // MEMBER_STEP
-        call = self.members[index] if index < len(self.members) else None
-        if not isinstance(call, Call):
-            raise Error("it has received an answer to a call that it does not make")
-        # The second answer to one call comes from a retry of the callee, about which the caller is not notified.
-        call._answer, call._has_ended = call._answer or mail, True
-
-    def _interrupt(self, why: CallFailed) -> bool:
-        self._interruption = why
-        return True
-
-    def _is_complete(self) -> bool:
-        return (any if self.kind == "first" else all)(each._has_ended for each in self.members)
-
-    def _unfinished_calls(self) -> list[Call]:
-        return [each for each in self.calls if not each._has_ended]
-
-    def _deadline_ms(self) -> int:
-        return min([each._due_ms for each in self.members if not each._has_ended] + self.timeouts_ms)
+    def _suspension(self) -> Suspension:
+        raise Error("c.tell_many cannot have a timeout")

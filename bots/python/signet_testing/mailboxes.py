@@ -27,10 +27,13 @@ class Mailboxes:
         self._inboxes: dict[tuple[str, str], collections.deque[Json]] = collections.defaultdict(collections.deque)
         self._objects: dict[str, tuple[Json, bytes]] = {}
         self._letters: list[Letter] = []
+        self._touched: dict[Conversation, None] = {}  # their next turns may have changed
         self._erased: set[str] = set()
 
     def _at(self, bot: str, name: str) -> Conversation:
-        return self._conversations.setdefault((bot, name), Conversation(bot, name))
+        where = self._conversations.setdefault((bot, name), Conversation(bot, name))
+        self._touched[where] = None
+        return where
 
     def _add_task(self, where: Conversation, cause: Json, after_ms: int = 0, **more: Any) -> Task:
         where.waiting.append(Task(cause, self.now_ms + after_ms, next(self._count), **more))
@@ -117,10 +120,13 @@ class Mailboxes:
         where.timers[timer["name"]] = Task({"timer": timer}, due_ms, next(self._count), schedule=schedule)
 
     def _block(self, where: Conversation, awaits: str, due_ms: int, callees: list[str]) -> None:
+        where.deadline, where.callees = self._make_deadline(where, awaits, due_ms), callees
+
+    def _make_deadline(self, where: Conversation, awaits: str, due_ms: int) -> Task:
         order = next(self._count)
         timer = {"name": CALL_TIMER, "due_ms": due_ms, "text": awaits, "id": str(order)}
         due_ms += where.suspended.delay_ms if where.suspended else 0
-        where.deadline, where.callees = Task({"timer": timer}, max(due_ms, self.now_ms), order, True), callees
+        return Task({"timer": timer}, max(due_ms, self.now_ms), order, True)
 
     def _end_task(self, where: Conversation, task: Task) -> None:
         where.turns, where.attempts = where.turns + 1, None
@@ -225,4 +231,4 @@ class Mailboxes:
             step if rows == step["rows"] else {**step, "rows": rows, "lacks_rows": True}
             for step, rows in zip(invocation.steps, kept)
         ]
-        invocation.steps = None if invocation.about in self._erased else steps
+        invocation.steps = None if {invocation.about, *invocation.signalled_by} & self._erased else steps

@@ -58,6 +58,8 @@ class Person:
         troubles = "".join(
             f"; {each['actor']} has failed: {each['error']}\n{each['trace']}" for each in self._world.dead_letters()
         )
+        for where in self._world._conversations.values():
+            troubles += "".join(f"; in {where.name}, {step.error}" for _, step in where.failing_steps()[:1])
         raise AssertionError(f"{self.name} expects the {type} {expected!r} but received {came or 'nothing'}{troubles}")
 
     def got_nothing(self) -> None:

@@ -10,16 +10,13 @@ import weakref
 
 import signet_bot
 
+from .handler_cache import HandlerCache
 from .mailboxes import Mailboxes
 from .records import Conversation, Invocation, Json, id_of
 from .services import Services, fetch_together, record_response
 
 QUERY_URL = "signet:query/"
 CRASH_RATE = 0.1
-
-
-def _run_once(program: signet_bot.Bot, request: Json) -> Json:
-    return json.loads(json.dumps(program.turn(json.loads(json.dumps(request)))))
 
 
 class Programs(Mailboxes):
@@ -30,6 +27,7 @@ class Programs(Mailboxes):
         #: For c.http, by name: is given the request, and returns a signet_bot.Response or raises OSError.
         self.services: Services = {}
         self._seed, self._draw = seed, random.Random(seed)
+        self._cache = HandlerCache()
         self._files = tempfile.mkdtemp(prefix="signet-world-")
         weakref.finalize(self, shutil.rmtree, self._files)
 
@@ -53,7 +51,7 @@ class Programs(Mailboxes):
 
     def _run(self, where: Conversation, release: Invocation, request: Json) -> Json:
         while True:
-            result = _run_once(release.program, request)
+            result = self._cache.run(release.program.turn, request)
             request.pop("sent", None)
             recorded, request["outside"] = request["outside"], result.get("outside", [])
             asked = result.get("http", [])
@@ -110,7 +108,7 @@ class Programs(Mailboxes):
         mail = {"kind": "call", "actor": "", "type": "text", **signet_bot._write_bytes(text, "text")}
         mail.update({"about": asker} if asker else {})
         request: Json = {**self._common_fields(where), "query": name, "number": 0, "attempt": 1, "mail": mail}
-        while read := (result := _run_once(program, request)).get("read"):
+        while read := (result := self._cache.run(program.turn, request)).get("read"):
             request["ranges"].append(where.read(read))
         if "error" in result:
             return {"error": f'the query "{name}" has failed: {result["error"]}', "trace": result.get("trace", "")}

@@ -3,12 +3,13 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
-from typing import Any
+from typing import Any, Iterator
 
 import signet_bot
 
 Json = dict[str, Any]
 NEVER = float("inf")
+QUESTION_TIMER = ""  # the timeout of c.ask, under a name that no program can use
 # The number of a call is the number of the turn that has started its wait, plus multiples of these.
 MEMBER_STEP, DISCARDS_LATE_ANSWER = 2**40, 2**50
 
@@ -22,6 +23,18 @@ REJECTIONS = (LATE_ANSWER, NO_CALLER, JOURNAL_DELETED, MAIL_ERASED)
 
 def id_of(name: str) -> str:
     return hashlib.sha256(name.encode()).hexdigest()
+
+
+def backoff_ms(earlier_failures: int) -> int:
+    return min(60_000, 200 << min(earlier_failures, 9))
+
+
+@dataclasses.dataclass
+class StepAttempts:
+    wanted: Json
+    failures: int = 0
+    first_failure_ms: int = 0
+    error: str = ""
 
 
 @dataclasses.dataclass(eq=False)
@@ -38,6 +51,7 @@ class Task:
     letter: Letter | None = None
     schedule: Json | None = None  # of a recurring timer
     operator_cancels: Task | None = None  # the task that has started the invocation
+    step: StepAttempts | None = None  # it is the next attempt of this step, and no turn
 
     @property
     def mail(self) -> Json:
@@ -71,6 +85,21 @@ class Invocation:
     retried: bool = False
     was_cancelled: bool = False
     delay_ms: int = 0  # is added to the deadlines of the current wait
+    update: Json = dataclasses.field(default_factory=dict)  # with which it has suspended last
+    is_pinned: bool = True
+    wait_length: int = 0  # the number of steps when the current wait began
+    attempts: list[Task] = dataclasses.field(default_factory=list)  # of the steps of that wait
+    signalled_by: set[str] = dataclasses.field(default_factory=set)  # the journal is also erased with these people
+
+    def is_signal(self, task: Task, now_ms: int) -> bool:
+        mail = task.mail
+        is_open = mail.get("kind") == "tell" or (mail.get("kind") == "call" and now_ms < mail["deadline_ms"])
+        return (
+            is_open
+            and not task.letter
+            and mail["type"] in self.update["signals"]
+            and mail["bot"] in ("", *self.update["senders"])
+        )
 
 
 @dataclasses.dataclass(eq=False)
@@ -115,13 +144,17 @@ class Conversation:
     attempts: Attempts | None = None
     stopped_by: Letter | None = None
 
-    def answers(self) -> list[Task]:
+    def answers(self) -> Iterator[Task]:
         """Answers and cancellations, which overtake other mail."""
-        return [each for each in self.waiting if each.resumes and not each.letter]
+        return (each for each in self.waiting if each.resumes and not each.letter)
+
+    def end_wait(self) -> None:
+        self.suspended = self.deadline = None
+        self.timers.pop(QUESTION_TIMER, None)
 
     def awaits(self, answer: Task) -> bool:
         """Whether the answer belongs to the current wait. An erased journal takes any answer."""
-        if not self.suspended:
+        if not self.suspended or not self.deadline:
             return bool(self.deadline)
         return not self.suspended.steps or self.suspended.wait_number == answer.mail["call"] % MEMBER_STEP
 
@@ -139,11 +172,33 @@ class Conversation:
         before = keys[-1] + "\1" if len(keys) == wanted["max"] else wanted["before"]
         return {"from": wanted["from"], "before": before, "rows": [self.rows[key] for key in keys]}
 
-    def next(self) -> tuple[float, Task | None]:
+    def next(self, now_ms: int) -> tuple[float, Task | None]:
         """When its next turn is due, and for which task."""
         if self.attempts:
             return self.attempts.next_ms, self.attempts.task
-        ready = [*self.answers(), self.deadline] if self.deadline else [each for each in self.waiting if each.letter]
+        ready = (
+            [self._next_in_wait(self.deadline, now_ms)]
+            if self.deadline
+            else [each for each in self.waiting if each.letter]
+        )
         if not ready and not self.stopped_by:
             ready = sorted([*self.waiting, *self.timers.values()], key=lambda each: (each.due_ms, each.order))
         return (ready[0].due_ms, ready[0]) if ready else (NEVER, None)
+
+    def _next_in_wait(self, deadline: Task, now_ms: int) -> Task:
+        if (answer := next(self.answers(), None)) or not (self.suspended and self.suspended.steps):
+            return answer or deadline
+        mail = self.waiting if "signals" in self.suspended.update else []
+        signals = (each for each in mail if self.suspended.is_signal(each, now_ms))
+        return min([*signals, *self.suspended.attempts, deadline], key=lambda each: each.due_ms)
+
+    def failing_steps(self) -> list[tuple[int, StepAttempts]]:
+        """With the times of their next attempts."""
+        attempts = self.suspended.attempts if self.suspended else []
+        return [(int(each.due_ms), each.step) for each in attempts if each.step and each.step.failures]
+
+    def counted_retries(self) -> list[int]:
+        """The times of the retries that are limited by a number of attempts."""
+        if self.attempts:
+            return [] if self.attempts.is_outage else [self.attempts.next_ms]
+        return [at for at, step in self.failing_steps() if step.wanted.get("attempts")]

@@ -1,4 +1,4 @@
-"""The third layer of the test environment: it chooses turns, and keeps their journals, attempts and dead letters."""
+"""The fourth layer of the test environment: it chooses turns, and keeps their journals, attempts and dead letters."""
 from __future__ import annotations
 
 import copy
@@ -8,13 +8,15 @@ import json
 
 import signet_bot
 
+from .handler_cache import Journal
 from .limits import KIB, find_excess, row_size
-from .programs import CRASH_RATE, QUERY_URL, Programs
+from .programs import CRASH_RATE, QUERY_URL
 from .records import DISCARDS_LATE_ANSWER, JOURNAL_DELETED, LATE_ANSWER, MAIL_ERASED, NEVER, NO_CALLER
-from .records import Attempts, Conversation, Invocation, Json, Letter, Task
+from .records import QUESTION_TIMER, Attempts, Conversation, Invocation, Json, Letter, Task, backoff_ms
+from .steps import Steps
 
 TURNS_AT_ONCE_MAX = 100_000
-JOURNAL_BYTES_MAX = 2048 * KIB
+JOURNAL_BYTES_MAX, RESUMABLE_JOURNAL_BYTES_MAX = 2048 * KIB, 16_384 * KIB
 ABORTED = {"error": "an operator cancelled this turn while it was failing", "rule": {"attempts": 1}}
 
 
@@ -38,31 +40,45 @@ def _record_step(request: Json, update: Json) -> Json:
     }
 
 
-class Turns(Programs):
+class Turns(Steps):
     def __init__(self, bots: tuple[signet_bot.Bot, ...], seed: int) -> None:
         super().__init__(bots, seed)
         self._letter_numbers = itertools.count(1)
         self._counted: list[tuple[signet_bot.Bot, Json, Json]] = []
 
     def _run_until(self, end_ms: int) -> None:
-        turns = 0
-        while (first := min((each.next()[0] for each in self._conversations.values()), default=NEVER)) <= end_ms:
-            turns, self.now_ms = (0, int(first)) if first > self.now_ms else (turns + 1, self.now_ms)
-            if turns > TURNS_AT_ONCE_MAX:
-                raise AssertionError("endless loop: turns keep running without time advancing")
-            due = [
-                (each, task)
-                for each in self._conversations.values()
-                for at, task in [each.next()]
-                if task and at <= self.now_ms
-            ]
-            self._turn(
-                *(self._draw.choice(due) if self._seed else min(due, key=lambda each: (each[1].due_ms, each[1].order)))
-            )
+        while (
+            first := min((each.next(self.now_ms)[0] for each in self._conversations.values()), default=NEVER)
+        ) <= end_ms:
+            self.now_ms = max(self.now_ms, int(first))
+            self._run_due_turns()
         self.now_ms = max(self.now_ms, end_ms)
+
+    def _run_due_turns(self) -> None:
+        due: dict[Conversation, tuple[float, int, Conversation, Task]] = {}
+        self._touched = dict.fromkeys(self._conversations.values())
+        for _ in range(TURNS_AT_ONCE_MAX):
+            for where in self._touched:
+                at, task = where.next(self.now_ms)
+                due.pop(where, None)
+                if task and at <= self.now_ms:
+                    due[where] = task.due_ms, task.order, where, task
+            if not due:
+                return
+            _, _, where, task = self._draw.choice(list(due.values())) if self._seed else min(due.values())
+            self._touched = {where: None}
+            if where.suspended and task.step:
+                self._run_step(where, where.suspended, task)
+            elif where.suspended and where.deadline and not task.resumes:
+                self._take_signal(where, where.suspended, task)
+            else:
+                self._turn(where, task)
+        raise AssertionError("endless loop: turns keep running without time advancing")
 
     def _turn(self, where: Conversation, task: Task) -> None:
         resumed = (task.letter.stopped if task.letter else where.suspended) if task.resumes else None
+        if where.suspended and where.suspended.update["awaits"] == task.cause.get("message", {}).get("type"):
+            resumed = where.suspended
         is_new_answer = task.resumes and not task.is_deadline and not task.letter and not where.attempts
         if is_new_answer and task.mail.get("cancelled") and not self._take_cancellation(resumed, task):
             where.waiting.remove(task)
@@ -99,7 +115,10 @@ class Turns(Programs):
         attempts = where.attempts = where.attempts or Attempts(
             task, self.now_ms, letter.outside if letter else [], letter.fixed_inputs if letter else {}
         )
-        pinned, newest = attempts.pin or (None if letter else resumed), self._bots[where.bot]
+        pinned, newest = (
+            attempts.pin or (resumed if resumed and resumed.is_pinned and not letter else None),
+            self._bots[where.bot],
+        )
         moved = bool(letter and (letter.stopped.moved or letter.stopped.program is not newest))
         release = pinned or Invocation(newest, moved)
         acted_on = attempts.fixed_inputs.get("outside", ())
@@ -115,8 +134,9 @@ class Turns(Programs):
             "checkpoints": bool(self._seed),
             "moved": release.moved,
             **copy.deepcopy(task.cause),
-            **({"journal": resumed.steps} if resumed else {}),
         }
+        if resumed and resumed.steps:
+            request["journal"] = Journal(resumed.steps, len(resumed.steps), "resumable" in resumed.update)
         has_begun = pinned or attempts.count or letter
         if task.mail.get("kind") == "call" and task.mail["deadline_ms"] <= self.now_ms and has_begun:
             request["mail"]["deadline_ms"] = 2**53 - 1  # a deadline does not stop a callee that has begun
@@ -139,7 +159,7 @@ class Turns(Programs):
         attempts, rule, manifest = where.attempts, result.get("rule", {}), release.program.describe()
         assert attempts
         attempts.is_outage = bool(rule.get("outage") and rule["retry_ms"])
-        attempts.next_ms = self.now_ms + min(60_000, 200 << min(attempts.count, 9))
+        attempts.next_ms = self.now_ms + backoff_ms(attempts.count)
         attempts.count += 1
         attempts.faults += not attempts.is_outage
         attempts.outside = request["outside"]
@@ -168,9 +188,10 @@ class Turns(Programs):
         letter = task.letter
         if not letter:
             shown = {"letter": next(self._letter_numbers), "bot": where.bot, "actor": where.name}
-            self._letters.append(letter := Letter(shown, where, task, resumed or Invocation(self._bots[where.bot])))
-            if resumed:
-                where.suspended = where.deadline = None
+            stopped = resumed if task.resumes else None  # a dialogue still waits if the answer of a person has failed
+            self._letters.append(letter := Letter(shown, where, task, stopped or Invocation(self._bots[where.bot])))
+            if stopped:
+                where.end_wait()
         letter.shown.update(error=result["error"], trace=result.get("trace", ""))
         return letter
 
@@ -186,27 +207,37 @@ class Turns(Programs):
         """Suspends or ends the invocation, or returns an error."""
         update = result.get("journal")
         if not isinstance(update, dict):
-            if resumed and not task.letter:
-                where.suspended = where.deadline = None
+            if resumed and resumed is where.suspended and update != "keep":
+                where.end_wait()
             return None
         step = _record_step(request, update)
         before = resumed or Invocation(release.program, started_by=task.letter.task if task.letter else task)
-        if (size := before.size + len(step["request"]) + sum(map(row_size, step["rows"]))) > JOURNAL_BYTES_MAX:
-            return f"the journal of this handler would have {size} bytes, and {JOURNAL_BYTES_MAX} are allowed"
+        limit = RESUMABLE_JOURNAL_BYTES_MAX if update.get("resumable") else JOURNAL_BYTES_MAX
+        if (size := before.size + len(step["request"]) + sum(map(row_size, step["rows"]))) > limit:
+            return f"the journal of this handler would have {size} bytes, and {limit} are allowed"
+        call = next((each for each in result.get("mail", ()) if each.get("kind") == "call"), None)
+        has_acted = (resumed and resumed.is_pinned) or (where.attempts and where.attempts.pin)
+        steps = before.steps or []
+        steps.append(step)
+        where.end_wait()
         where.suspended = dataclasses.replace(
             before,
             program=release.program,
             moved=False,
-            steps=[*(before.steps or []), step],
+            steps=steps,
+            update=update,
+            is_pinned=bool(has_acted or call or update.get("blocks")),
             wait_number=before.wait_number if update.get("continues") else request["number"],
             size=size,
             delay_ms=before.delay_ms if update.get("continues") else self.now_ms - request["now_ms"],
             about=before.about or (task.mail.get("about") if task.mail.get("personal", True) else None),
             retried=before.retried or bool(task.letter),
         )
+        self._start_steps(where.suspended, update)
         if update.get("blocks"):
             self._block(where, update["awaits"], update["deadline_ms"], update.get("callees", []))
-        else:
-            call = next(each for each in result["mail"] if each.get("kind") == "call")
+        elif call:
             self._block(where, update["awaits"], call["deadline_ms"], [update["awaits"]])
+        elif "deadline_ms" in update:
+            where.timers[QUESTION_TIMER] = self._make_deadline(where, "", update["deadline_ms"])
         return None

@@ -2,12 +2,11 @@
 from __future__ import annotations
 
 import collections
-import copy
-import json
 from typing import Any, Callable
 
 import signet_bot
 
+from .handler_cache import HandlerCache
 from .mailboxes import CANCELLATION
 from .person import Person, value_of
 from .records import REJECTIONS, Conversation, Json, Letter
@@ -89,11 +88,7 @@ class World(Turns):
     def settle(self) -> None:
         """Lets the bots finish. Time moves only while failed handlers wait; use advance() for timers, sleeps and outages."""
         self._run_until(self.now_ms)
-        while waits := [
-            each.attempts.next_ms
-            for each in self._conversations.values()
-            if each.attempts and not each.attempts.is_outage
-        ]:
+        while waits := [at for each in self._conversations.values() for at in each.counted_retries()]:
             self._run_until(min(waits))
 
     def advance(self, ms: int) -> None:
@@ -102,8 +97,9 @@ class World(Turns):
     def check_replay(self) -> None:
         """Runs every committed turn again. It must do the same, and take the time and random numbers only from its context."""
         self.settle()
+        cache = HandlerCache()
         for program, request, result in self._counted:
-            again = json.loads(json.dumps(program._witness(copy.deepcopy(request))))
+            again = cache.run(program._witness, request)
             if again != result:
                 turn = f"turn {request['number']} of {request.get('actor', request['user'])}"
                 usual = "the program keeps state between turns, or uses an untraceable nondeterministic source"

@@ -100,7 +100,7 @@ class Handles(unittest.TestCase):
             (lambda c: c.cron("other", "@daily"), 'on("timer:other")'),
             (twice, "awaited at most once"),
             (lambda c: c.all([c.sleep(1)] * 2), "awaited at most once"),
-            (lambda c: c.first(c.all(), c.sleep(1)), "holds only calls and sleeps"),
+            (lambda c: c.first(c.all(), c.sleep(1)), "holds only calls, steps, signals and sleeps"),
             (lambda c: c.timeout("a reply", 1), "without await"),
             (lambda c: c.call("box", "a", "x").result(), "no result before"),
             (lambda c: c.http_first([]), "at least one"),

@@ -1,0 +1,101 @@
+"""What the conformance suite cannot express about steps and keys in Python: values, closures and async functions."""
+import asyncio
+import datetime
+import sys
+import unittest
+
+from test_python_workflows import start
+
+import signet_bot
+
+
+def outcome(function, **policy):
+    found = []
+
+    async def handler(c):
+        try:
+            found.append(await c.run("work", function, **policy))
+        except signet_bot.CallFailed as failure:
+            found.append(str(failure))
+
+    world, _ = start(handler)
+    letters = world.dead_letters()
+    return letters[0]["error"] if letters else found[0]
+
+
+class Steps(unittest.TestCase):
+    def test_every_json_value_and_bytes_come_back_unchanged(self):
+        for value in None, "", "null", b"", b"text", b"\xff", 0, False, 2**70, [1.5, {"a": "ü\0"}]:
+            self.assertEqual(repr(outcome(lambda key: value)), repr(value))
+
+    def test_a_result_that_cannot_be_recorded_fails_without_a_repeat(self):
+        keys = []
+        self.assertIn("type date", outcome(lambda key: keys.append(key) or datetime.date.min))
+        self.assertEqual(len(keys), 1)
+
+    def test_a_retry_has_the_same_key_and_the_state_of_its_service(self):
+        keys = ()
+
+        def flaky(key):
+            nonlocal keys
+            keys += (key,)
+            return 1 / (len(keys) - 1)
+
+        self.assertEqual(outcome(flaky, attempts=2), 1)
+        self.assertEqual(*keys)
+
+    def test_async_functions_share_one_loop_even_after_an_exit(self):
+        async def loop_id(key):
+            await asyncio.gather(asyncio.sleep(0), asyncio.to_thread(int))
+            return id(asyncio.get_running_loop())
+
+        async def leave(key):
+            sys.exit()
+
+        first = outcome(loop_id)
+        self.assertIn("SystemExit", outcome(leave, attempts=1))
+        self.assertEqual(outcome(lambda key: loop_id(key)), first)
+
+    def test_each_step_of_a_loop_has_its_own_value_of_the_variable(self):
+        async def handler(c):
+            c.reply("".join(await c.all([c.run("echo", lambda key: each) for each in "abc"])))
+
+        start(handler)[1].got("abc")
+
+    def test_a_function_without_a_key_is_refused_at_its_line(self):
+        self.assertRegex(outcome(lambda: 1), r"steps.py:\d+: the function of a step takes one argument")
+        self.assertIn("takes a name and a function", outcome("a result"))
+
+    def test_a_failed_expectation_names_the_failing_step(self):
+        async def handler(c):
+            await c.run("lookup", lambda key: {}[key])
+
+        self.assertRaisesRegex(
+            AssertionError, r'(?s)"lookup" is failing: KeyError.*steps.py:\d+', start(handler)[1].got
+        )
+
+
+class Keys(unittest.TestCase):
+    def test_a_text_of_twenty_digits_is_another_key_than_its_number(self):
+        text = f"{7:020}"
+        keys = [7, text, (text, 1), text + " ", 8]
+
+        def handler(c):
+            table = c.table("rows")
+            table.put(7, 0)
+            self.assertEqual(table.find(text), 0, "as in earlier releases")
+            for place, key in enumerate(keys):
+                table.put(key, place)
+            self.assertEqual([key for key, _ in table.all()], keys)
+            self.assertEqual(list(map(table.find, keys)), [0, 1, 2, 3, 4])
+            self.assertEqual(table.under(text), [(text, 1), ((text, 1), 2)])
+            self.assertEqual(table.after(text, 1), table.range((text, 0), text + " "))
+            table.erase(text)
+
+        world, alice = start(handler)
+        self.assertEqual(world.dead_letters(), [])
+        self.assertEqual(list(world.rows("user", alice.id, "rows").values()), [0, 2, 3, 4])
+
+
+if __name__ == "__main__":
+    unittest.main()
