@@ -1,12 +1,9 @@
 import { splitOnce } from './bytes.js'
-import { Context } from './context.js'
 import { BotError } from './errors.js'
-import { Execution } from './execution.js'
-import { readJournal } from './journal.js'
+import { Invocations } from './invocations.js'
 import { Kind, RETRY_OPTIONS, type KindOptions, type RetryOptions } from './kind.js'
 import { checkOptions } from './options.js'
 import { CONTRACT, isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
-import { checkReturnedValue, resultOfQuery, resultOfTurn } from './results.js'
 import { serve } from './serve.js'
 import { checkName } from './table.js'
 
@@ -18,7 +15,7 @@ export interface BotOptions extends RetryOptions {
   timeout?: number
   /** The memory limit of the process. The default is 256 MiB. */
   memoryMib?: number
-  /** Effects open sockets. The operator must grant that with --allow-network. */
+  /** Steps or effects open sockets. The operator must grant that with --allow-network. */
   network?: boolean
   /** Messages arrive with `signed`, their author's signed copy. */
   signatures?: boolean
@@ -30,12 +27,13 @@ const BOT_OPTIONS = ['version', 'parallel', 'timeout', 'memoryMib', 'network', '
 export interface Program {
   readonly name: string
   describe(): Manifest
-  turn(request: TurnRequest): Promise<TurnResult>
+  turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult>
 }
 
 /** A bot. Its own handlers serve conversations, and `State` is what it remembers for each person. */
 export class Bot<State = unknown> extends Kind<State> implements Program {
   readonly #options: BotOptions
+  readonly #invocations: Invocations
   readonly #kinds = new Map<string, Kind>()
 
   constructor(
@@ -46,6 +44,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     checkName(name, 'a bot')
     checkOptions(options, BOT_OPTIONS, 'a bot')
     this.#options = options
+    this.#invocations = new Invocations(name, options)
   }
 
   /** Declares a kind of actors. Each of its keys is one actor, with a state of this type. */
@@ -84,22 +83,15 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     }
   }
 
-  /** Runs one turn of the JSON protocol. The result lacks only the `id`. */
-  async turn(request: TurnRequest): Promise<TurnResult> {
+  /** Runs a turn of the JSON protocol, or a step that `signal` can stop. The result lacks only the `id`. */
+  async turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult> {
     if ((request.contract ?? 1) < CONTRACT)
       return { error: 'a TypeScript bot needs release 0.3.0 on every node; finish the upgrade' }
     const kindName = request.actor && splitOnce(request.actor, '/')[0]
     const kind = kindName ? this.#kinds.get(kindName) : (this as Kind<State> as Kind)
     if (!kind) return { error: `this version of the bot has no actorKind("${kindName}")`, outside: request.outside }
-    const past = readJournal(request.journal)
-    if (past.length === 0 && isAnswer(request.mail)) return {}
-    const { handler, rule, place } = kind.route(past[0]?.request ?? request, request, this.#options)
-    const execution = new Execution(this.name, request, past, kind.declared.events)
-    const outcome = await execution.run(() => handler(new Context(execution)))
-    const result = request.query
-      ? resultOfQuery(execution, outcome)
-      : resultOfTurn(execution, checkReturnedValue(execution, outcome, place), rule)
-    execution.close()
-    return result
+    if (request.step !== undefined) return this.#invocations.step(kind, request, signal ?? new AbortController().signal)
+    if (!request.journal?.length && !request.cache && isAnswer(request.mail)) return {}
+    return this.#invocations.turn(kind, request)
   }
 }

@@ -2,8 +2,8 @@ import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from 
 import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
 import { BotError, placeOfCaller } from './errors.js'
 import type { Execution } from './execution.js'
-import { Member } from './group.js'
 import { decodeKey, type Key } from './keys.js'
+import { Member } from './member.js'
 import { addressMail, composeMail, composeMessage, composeObject, reply, sendMessage } from './messages.js'
 import type { MailOptions, MessageOptions } from './messages.js'
 import { checkOptions } from './options.js'
@@ -11,7 +11,9 @@ import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { checkSchedule } from './schedule.js'
+import { makePolicy, type StepOptions } from './step-function.js'
 import { Table } from './table.js'
+import { tellMany, type Keys } from './tell-many.js'
 import { toMilliseconds } from './values.js'
 import { Call, Wait, type Results } from './wait.js'
 
@@ -284,7 +286,39 @@ export class Context<State = unknown> {
     checkOptions(options, ['type', 'personal', 'within'], 'c.call')
     const within = Math.max(1, toMilliseconds(options.within ?? DAY))
     const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
-    return new Call(this.#execution, new Member(within, { kind: 'call', ...mail }))
+    return new Call(this.#execution, new Member(within, { mail: { kind: 'call', ...mail } }))
+  }
+
+  /** Tells each actor in a list, or one for each key of a table, over as many turns as that takes. Await it. */
+  tellMany(kind: string, keys: Keys, body: Body, options?: MailOptions): Promise<void>
+  tellMany(kind: string, keys: Keys, value: unknown, options: MailOptions & { type: string }): Promise<void>
+  tellMany(kind: string, keys: Keys, what: unknown, options: MailOptions = {}): Promise<void> {
+    checkOptions(options, ['type', 'personal'], 'c.tellMany')
+    return tellMany(this.#execution, kind, keys, composeMail(this.#execution, what, options))
+  }
+
+  /**
+   * A step: awaiting it runs `work` outside of the turn, and gives its recorded result, which is a JSON value, a Uint8Array
+   * or nothing. If `work` throws a CallFailed, so does the await. Other errors and timeouts are retried with the same
+   * idempotency key. It runs in another process, on a replayed copy of the handler, so only its result reaches the handler.
+   */
+  run<T>(
+    name: string,
+    work: (key: string, signal: AbortSignal) => T | PromiseLike<T>,
+    options: StepOptions = {}
+  ): Call<T> {
+    if (typeof name !== 'string' || !name || typeof work !== 'function')
+      throw new BotError("c.run takes a name and a function, as in c.run('charge', (key) => charge(order, key))")
+    const step = { name, work, policy: makePolicy(options), place: placeOfCaller(this.run), key: '' }
+    return new Call(this.#execution, new Member(Infinity, { step }))
+  }
+
+  /** Awaiting it gives the text or JSON value of the next tell or call of this type, which may already be in the mailbox. */
+  signal<T = unknown>(type: string): Call<T> {
+    if (!this.#execution.now.actor) throw new BotError('only an actor receives signals; in a conversation, use c.ask')
+    if (typeof type !== 'string' || !type)
+      throw new BotError("c.signal takes the type of a mail, as in c.signal('Decide')")
+    return new Call(this.#execution, new Member(Infinity, { signal: type }))
   }
 
   /** A durable sleep. The actor handles nothing else meanwhile. */
@@ -305,14 +339,14 @@ export class Context<State = unknown> {
     return new Wait(this.#execution, { mode: 'ask', members: [], type }, readAnswer)
   }
 
-  /** Runs calls and sleeps in parallel until all have ended. Gives their results, or throws the first failure. */
+  /** Runs up to 10,000 waits in parallel until all have ended. Gives their results, or throws the first failure. */
   all<const W extends Waits>(waits: W): Wait<Results<W>>
   all<W extends Waits>(...waits: W): Wait<Results<W>>
   all(...waits: unknown[]): Wait<unknown> {
     return Wait.group(this.#execution, 'all', waits.flat())
   }
 
-  /** Runs calls and sleeps in parallel until one has ended, and cancels the other calls. */
+  /** Runs up to 100 waits in parallel until one has ended, and cancels the others. */
   first<const W extends Waits>(waits: W): Wait<[index: number, result: Awaited<W[number]>]>
   first<W extends Waits>(...waits: W): Wait<[index: number, result: Awaited<W[number]>]>
   first(...waits: unknown[]): Wait<unknown> {

@@ -1,22 +1,20 @@
 import { BotError } from './errors.js'
 import { containersOf } from './values.js'
 
+/** With more, only the last turn of a resumable handler checks them, which keeps the cost linear. */
+const CHECKED_EACH_TURN_MAX = 256
+
 /** Detects writes to the objects that `c.state` returned before a wait, because such writes would be lost. */
 export class EarlierStates {
-  readonly #states: unknown[] = []
-  #snapshots: [object, unknown[]][] = []
+  readonly #snapshots = new Map<object, unknown[]>()
 
   add(state: unknown): void {
-    this.#states.push(state)
+    for (const part of containersOf(state)) this.#snapshots.set(part, Object.entries(part).flat())
   }
 
-  /** Call this when the current turn begins. Earlier turns were checked when they ran. */
-  freeze(): void {
-    this.#snapshots = [...containersOf(this.#states)].map((part) => [part, Object.entries(part).flat()])
-  }
-
-  check(current: unknown): void {
-    const changed = this.#snapshots.filter(([part, before]) => !hasEntries(part, before))
+  check(current: unknown, canCheckLater: boolean): void {
+    if (canCheckLater && this.#snapshots.size > CHECKED_EACH_TURN_MAX) return
+    const changed = [...this.#snapshots].filter(([part, before]) => !hasEntries(part, before))
     if (changed.length === 0) return
     const kept = containersOf(current)
     if (changed.some(([part]) => !kept.has(part)))

@@ -4,6 +4,7 @@ import type { Step } from './step.js'
 
 /** Other branches of the handler may change the state while an effect awaits, so each effect reads its own copy. */
 export class EffectScope {
+  hasUsedContext = false
   readonly #step: Step
   #copy?: { given: unknown; original: unknown }
   #hasChangedSharedState = false

@@ -1,7 +1,7 @@
 // One run of a handler: from its first line, through the recorded turns, to the end of the current turn.
 //
 // A turn never ends by an exception that the handler could catch. The outcome is recorded here, and the promise that the
-// handler awaits stays pending. Nothing else refers to that promise, so the garbage collector removes the handler.
+// handler awaits stays pending. Unless the node has asked to cache the handler, the garbage collector then removes it.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
 import { Checkpoints } from './checkpoints.js'
@@ -12,6 +12,7 @@ import { Group, type Plan } from './group.js'
 import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
 import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
 import { readRows } from './row-socket.js'
+import { CONTEXT_IN_STEP, type StepFunction } from './step-function.js'
 import { Changes, Step } from './step.js'
 
 export type Outcome =
@@ -50,11 +51,15 @@ export class Execution {
   /** The step in which the call that started this invocation was answered. */
   answeredIn?: Step
   hasReadSettings = false
+  /** The node may ask this process to keep the suspended handler. */
+  isResumable = false
+  turnsSeen = 1
   readonly unawaited = new Set<object>()
   readonly earlierStates = new EarlierStates()
 
-  readonly #past: PastTurn[]
-  readonly #checkpoints: Checkpoints
+  #past: PastTurn[]
+  #checkpoints: Checkpoints
+  #suspended?: { plan: Plan; resume: () => void }
   #position = 0
   /** The state that the previous step has left, as JSON. */
   #knownState?: string
@@ -67,10 +72,11 @@ export class Execution {
 
   constructor(
     readonly botName: string,
-    readonly now: TurnRequest,
+    public now: TurnRequest,
     past: PastTurn[],
     /** The events for which the kind has handlers. */
-    readonly handled: readonly string[]
+    readonly handled: readonly string[],
+    readonly openTo: readonly string[]
   ) {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
@@ -108,16 +114,44 @@ export class Execution {
 
   checkUsable(): void {
     if (this.#isClosed) throw new BotError('the turn has ended; await everything that uses the context')
+    if (this.#effectScope && this.now.step !== undefined) {
+      this.#effectScope.hasUsedContext = true
+      throw new BotError(CONTEXT_IN_STEP)
+    }
     if (this.#effectScope) this.#failEffect({ error: new BotError(CONTEXT_IN_EFFECT), isFinal: true })
   }
 
-  async run(handler: () => unknown): Promise<Outcome> {
-    await new Promise<void>((resolve) => {
-      this.#onOutcome = resolve
-      void this.#drive(handler)
-    })
-    await Promise.allSettled(this.#effects)
-    return this.#outcome as Outcome
+  run(handler: () => unknown): Promise<Outcome> {
+    return this.#untilOutcome(() => void this.#drive(handler))
+  }
+
+  /** Continues a suspended handler with the turns that it has not seen. */
+  async resume(now: TurnRequest, past: PastTurn[]): Promise<Outcome> {
+    if (now.step !== undefined && past.length === 0) return this.#outcome as Outcome
+    this.now = now
+    this.#past = past
+    this.#position = -1
+    this.#checkpoints = new Checkpoints(now)
+    this.#outcome = undefined
+    this.#isClosed = false
+    const suspended = this.#suspended
+    this.#suspended = undefined
+    return this.#untilOutcome(() => suspended?.resume())
+  }
+
+  /** Returns a member of the wait at which the handler is suspended. */
+  findStep(index: number): StepFunction | undefined {
+    return this.#suspended?.plan.members[index]?.step
+  }
+
+  /** Runs the function of a step, and throws if that has used the context. */
+  async isolate(work: () => unknown): Promise<PromiseSettledResult<unknown>> {
+    const scope = new EffectScope(this.step)
+    const [ended] = await Promise.allSettled([
+      runningEffect.run({ execution: this, scope }, async () => scope.start(work))
+    ])
+    if (scope.hasUsedContext || scope.hasChangedState) throw new BotError(CONTEXT_IN_STEP)
+    return ended
   }
 
   /** Rejects further changes, which would be lost because the result has been built. */
@@ -192,6 +226,15 @@ export class Execution {
     return this.#inOrder(() => this.#follow(plan))
   }
 
+  async #untilOutcome(start: () => void): Promise<Outcome> {
+    await new Promise<void>((resolve) => {
+      this.#onOutcome = resolve
+      start()
+    })
+    await Promise.allSettled(this.#effects.splice(0))
+    return this.#outcome as Outcome
+  }
+
   async #drive(handler: () => unknown): Promise<void> {
     try {
       const returned = await handler()
@@ -241,28 +284,40 @@ export class Execution {
   }
 
   /** Starts a wait, and gives it the events that the journal and the current turn hold. Suspends if they do not end it. */
-  #follow(plan: Plan): unknown {
+  async #follow(plan: Plan): Promise<unknown> {
     this.#isWaiting = false
     if (plan.mode === 'all' && plan.members.length === 0) return []
     const group = new Group(plan, this.step.request)
-    this.step.changes.mail.push(...group.calls)
+    this.isResumable ||= group.needsResumableHandler
+    this.step.changes.mail.push(...group.start())
     const fingerprint = fingerprintOf(this.step, group.shape, this.hasReadSettings)
-    if (!this.replayed) {
-      const keeps_state = this.step.stateBefore !== this.#knownState
-      this.end({ kind: 'suspended', journal: { ...group.suspension(), fingerprint, keeps_state } })
+    if (this.replayed) this.#checkReplay(this.replayed, group.awaits, fingerprint)
+    let update: Omit<Suspension, 'awaits'> = { fingerprint, keeps_state: this.step.stateBefore !== this.#knownState }
+    for (;;) {
+      const isLastTurn = this.#position === this.#past.length - (this.now.step === undefined ? 0 : 1)
+      if (isLastTurn) await this.#suspend(plan, { ...group.suspension(this.openTo), ...update })
+      if (this.#takeNextTurn(group)) break
+      this.step.changes.mail.push(...group.proceed())
+      update = { fingerprint: '', continues: true }
     }
-    this.#checkReplay(this.replayed, group.awaits, fingerprint)
-    do {
-      this.#advance()
-      group.receive(this.step.request)
-    } while (this.replayed && isContinuation(this.replayed))
-    // Durations may have changed since, so the journal decides at which deadline a recorded wait has ended.
-    while (this.replayed && this.step.request.timer && !group.hasEnded) group.expire()
-    if (!group.hasEnded)
-      this.end({ kind: 'suspended', journal: { ...group.suspension(), fingerprint: '', continues: true } })
     this.step.cancels = group.close()
     if (this.step.request.message) this.cause = this.step.request
     return group.result()
+  }
+
+  #suspend(plan: Plan, journal: Suspension): Promise<void> {
+    this.#record({ kind: 'suspended', journal: this.isResumable ? { ...journal, resumable: true } : journal })
+    return new Promise((resume) => (this.#suspended = { plan, resume }))
+  }
+
+  /** Returns whether that turn ends the wait. */
+  #takeNextTurn(group: Group): boolean {
+    this.#advance()
+    group.receive(this.step.request)
+    if (!this.replayed) return group.hasEnded
+    if (isContinuation(this.replayed)) return false
+    if (this.step.request.timer) group.expireUntilEnded()
+    return group.hasEnded || this.fail('it still waits')
   }
 
   #checkReplay(recorded: PastTurn, awaits: string, fingerprint: string): void {
@@ -284,6 +339,6 @@ export class Execution {
     this.#position++
     const next = this.replayed
     this.step = new Step(next?.request ?? this.now, next && !next.has_state ? this.#knownState : undefined)
-    if (!next) this.earlierStates.freeze()
+    this.turnsSeen++
   }
 }

@@ -1,33 +1,19 @@
 // The progress of one wait, from the turn that starts it to the turn that ends it: docs/workflows.md.
-import { readContent, textOrBytes } from './bytes.js'
-import { BotError, CallFailed } from './errors.js'
-import { AWAITS_GROUP, CANCELLED_SENTENCE, LATE_SENTENCE, MEMBER_STEP, RACING, addressOf } from './protocol.js'
-import type { Cause, Mail, Suspension, TurnRequest } from './protocol.js'
-
-/** A call, or a sleep if it has no mail. */
-export class Member {
-  due = Infinity
-  outcome?: { answer?: Mail; failure?: CallFailed }
-
-  constructor(
-    readonly duration: number,
-    readonly mail?: Mail
-  ) {}
-
-  result(): unknown {
-    if (!this.outcome) throw new BotError('a call has no result until it was awaited')
-    const { answer, failure } = this.outcome
-    if (failure) throw failure
-    if (!answer) return undefined
-    const body = readContent(answer)
-    if (answer.type === 'text') return textOrBytes(body)
-    try {
-      return JSON.parse(body.toString())
-    } catch {
-      throw new BotError(`the answer cannot be read as ${answer.type}`)
-    }
-  }
-}
+import { CallFailed } from './errors.js'
+import { GroupCalls, countUp } from './group-calls.js'
+import type { Member, MemberOutcome } from './member.js'
+import { idempotencyKey } from './outside.js'
+import {
+  AWAITS_GROUP,
+  CANCELLED_SENTENCE,
+  LATE_SENTENCE,
+  RACING,
+  SIGNAL_SENDER,
+  STEP_SENDER,
+  WAITS_MAX,
+  addressOf
+} from './protocol.js'
+import type { Cause, Mail, Suspension, TurnRequest, WantedStep } from './protocol.js'
 
 export interface Plan {
   mode: 'one' | 'all' | 'first' | 'ask'
@@ -39,9 +25,18 @@ export interface Plan {
 
 const late = () => new CallFailed(LATE_SENTENCE, { late: true })
 
+/** Each answer costs the same, however large the group is. */
 export class Group {
   readonly #plan: Plan
+  readonly #began: number
   readonly #timeoutDue: number
+  readonly #calls: GroupCalls
+  /** The earliest is last, and that one is unfinished. */
+  readonly #byDeadline: Member[]
+  readonly #signals = new Map<string, Member[]>()
+  readonly #unstartedSteps: WantedStep[] = []
+  #newSteps: WantedStep[] = []
+  #runningSteps = 0
   /** Why the wait has ended before its members did. */
   #interruption?: CallFailed
   #winner?: Member
@@ -49,17 +44,19 @@ export class Group {
 
   constructor(plan: Plan, start: TurnRequest) {
     this.#plan = plan
+    this.#began = start.now_ms
     this.#timeoutDue = start.now_ms + (plan.timeout ?? Infinity)
-    plan.members.forEach((member, index) => {
-      member.due = start.now_ms + member.duration
-      if (!member.mail) return
-      member.mail.call = start.number + index * MEMBER_STEP + (plan.mode === 'first' ? RACING : 0)
-      member.mail.deadline_ms = member.due
-    })
-  }
-
-  get calls(): Mail[] {
-    return this.#plan.members.flatMap((member) => member.mail ?? [])
+    const counts = new Map<string, number>()
+    for (const [index, member] of plan.members.entries()) {
+      const { step, signal } = member
+      member.due = Math.min(start.now_ms + member.duration, Number.MAX_SAFE_INTEGER)
+      if (signal && !this.#signals.get(signal)?.push(member)) this.#signals.set(signal, [member])
+      if (!step) continue
+      step.key = idempotencyKey(start, `${STEP_SENDER}${countUp(counts, step.name)}/${step.name}`)
+      this.#unstartedSteps.push({ index, ...step.policy })
+    }
+    this.#calls = new GroupCalls(plan.members, start.number + (plan.mode === 'first' ? RACING : 0))
+    this.#byDeadline = [...plan.members].sort((left, right) => left.due - right.due).reverse()
   }
 
   get awaits(): string {
@@ -72,44 +69,66 @@ export class Group {
   get shape(): string {
     const { mode, members, timeout } = this.#plan
     if (mode === 'ask') return ''
-    return [mode, timeout !== undefined, ...members.map((member) => (member.mail ? 'call' : 'sleep'))].join()
+    return [mode, timeout !== undefined, ...members.map((member) => this.#shapeOf(member))].join()
+  }
+
+  get needsResumableHandler(): boolean {
+    return this.#calls.isLarge || this.#plan.members.some(({ step, signal }) => step ?? signal)
   }
 
   get hasEnded(): boolean {
-    return this.#interruption !== undefined || this.#isComplete
+    return this.#interruption ? this.#calls.canCancelInOneTurn : this.#isComplete
   }
 
-  suspension(): Omit<Suspension, 'fingerprint'> {
+  /** Returns the mail of the first turn. That of a large group may not fit it. */
+  start(): Mail[] {
+    this.#startSteps()
+    return this.#calls.isLarge ? [] : this.#calls.send()
+  }
+
+  /** Returns the mail of a later turn that has not ended the wait. */
+  proceed(): Mail[] {
+    this.#startSteps()
+    if (!this.#calls.isLarge) return []
+    return this.#interruption ? this.#calls.cancel() : this.#calls.send()
+  }
+
+  /** `senders` are the other bots that may send signals. */
+  suspension(senders: readonly string[]): Omit<Suspension, 'fingerprint'> {
     const { awaits } = this
-    const deadline = Number.isFinite(this.#nextDue) ? this.#nextDue : undefined
-    if (this.#plan.mode === 'ask') return { awaits, deadline_ms: deadline }
+    const deadline_ms = Number.isFinite(this.#nextDue) ? this.#nextDue : undefined
+    if (this.#plan.mode === 'ask') return { awaits, deadline_ms }
     if (awaits !== AWAITS_GROUP) return { awaits }
-    const callees = this.#unfinished.flatMap(({ mail }) => (mail ? addressOf(mail) : []))
-    return { awaits, blocks: true, deadline_ms: deadline, callees: this.#plan.mode === 'first' ? undefined : callees }
+    if (this.#interruption) return { awaits, blocks: true, deadline_ms: this.#began }
+    const signals = [...this.#signals].flatMap(([type, waiting]) => (waiting.length > 0 ? type : []))
+    return {
+      awaits,
+      blocks: true,
+      deadline_ms,
+      callees: this.#plan.mode === 'first' ? undefined : this.#calls.callees,
+      ...(this.#newSteps.length > 0 && { steps: this.#newSteps }),
+      ...(signals.length > 0 && { signals, senders })
+    }
   }
 
   receive({ mail, timer }: Cause): void {
+    const isCancellingCalls = this.#interruption && this.#calls.isLarge
     if (mail?.cancelled) this.#interruption = new CallFailed(CANCELLED_SENTENCE, { cancelled: true })
+    else if (isCancellingCalls && mail?.kind !== 'answer') return
     else if (mail) this.#receiveAnswer(mail)
-    else if (timer) this.expire(timer.due_ms)
+    else if (timer) this.#expire(timer.due_ms)
     else this.#hasMessage = true
   }
 
-  /** A deadline always ends something, even if a changed setting or release has made a duration longer meanwhile. */
-  expire(due = 0): void {
-    due = Math.max(due, this.#nextDue)
-    for (const member of this.#unfinished)
-      if (member.due <= due) this.#settle(member, member.mail ? { failure: late() } : {})
-    if (!this.#isComplete && this.#timeoutDue <= due) this.#interruption = late()
+  /** Durations may have changed, so the journal decides at which deadline a recorded wait has ended. */
+  expireUntilEnded(): void {
+    while (!this.#interruption && !this.#isComplete && !this.#calls.hasUnsent) this.#expire(0)
   }
 
   /** Ends the unfinished members, and returns the mail that cancels their calls. */
   close(): Mail[] {
-    return this.#unfinished.flatMap((member): Mail[] => {
-      member.outcome = { failure: this.#interruption ?? late() }
-      const { mail } = member
-      return mail ? [{ kind: 'cancel', bot: mail.bot, actor: mail.actor, call: mail.call }] : []
-    })
+    for (const member of this.#plan.members) member.outcome ??= { failure: this.#interruption ?? late() }
+    return this.#calls.cancel()
   }
 
   result(): unknown {
@@ -120,30 +139,54 @@ export class Group {
     return mode === 'all' ? results : results[0]
   }
 
-  get #unfinished(): Member[] {
-    return this.#plan.members.filter((member) => !member.outcome)
-  }
-
+  /** A time in the past asks for another turn, in which more calls are sent. */
   get #nextDue(): number {
-    return Math.min(this.#timeoutDue, ...this.#unfinished.map((member) => member.due))
+    return this.#calls.hasUnsent ? this.#began : Math.min(this.#timeoutDue, this.#byDeadline.at(-1)?.due ?? Infinity)
   }
 
   get #isComplete(): boolean {
     if (this.#plan.mode === 'ask') return this.#hasMessage
-    return this.#plan.mode === 'first' ? this.#winner !== undefined : this.#unfinished.length === 0
+    return this.#plan.mode === 'first' ? this.#winner !== undefined : this.#byDeadline.length === 0
+  }
+
+  #shapeOf({ mail, step, signal }: Member): string {
+    if (!mail) return step ? `step ${step.name}` : signal ? `signal ${signal}` : 'sleep'
+    // The calls of a large group are not in the mail of the first turn.
+    return this.#calls.isLarge ? JSON.stringify([addressOf(mail), mail.type, mail.text, mail.base64]) : 'call'
+  }
+
+  #startSteps(): void {
+    this.#newSteps = this.#unstartedSteps.splice(0, WAITS_MAX - this.#runningSteps)
+    this.#runningSteps += this.#newSteps.length
+  }
+
+  /** A deadline always ends something, even if a changed setting or release has made a duration longer meanwhile. */
+  #expire(due: number): void {
+    due = Math.max(due, this.#nextDue)
+    const first = this.#plan.mode === 'first' ? this.#plan.members.find((member) => member.due <= due) : undefined
+    this.#winner ??= first
+    for (let member; (member = this.#byDeadline.at(-1)) && member.due <= due; )
+      this.#settle(member, member.mail ? { failure: late() } : {})
+    if (!this.#isComplete && this.#timeoutDue <= due) this.#interruption = late()
   }
 
   #receiveAnswer(answer: Mail): void {
-    const member = this.#plan.members[Math.floor(((answer.call ?? 0) % RACING) / MEMBER_STEP)]
-    if (!member) return
-    const isRefused = answer.kind === 'refusal' || !answer.type
-    const sentence = answer.type ? readContent(answer).toString() : 'The answer was erased.'
-    this.#settle(member, isRefused ? { failure: new CallFailed(sentence) } : { answer })
+    const member = this.#findAnswered(answer)
+    if (member?.step) this.#runningSteps--
+    if (member) this.#settle(member, member.outcomeOf(answer))
   }
 
-  #settle(member: Member, outcome: Member['outcome']): void {
+  #findAnswered(answer: Mail): Member | undefined {
+    if (answer.actor.startsWith(STEP_SENDER)) return this.#plan.members[Number(answer.actor.slice(STEP_SENDER.length))]
+    if (answer.actor === SIGNAL_SENDER) return this.#signals.get(answer.type ?? '')?.shift()
+    return this.awaits === AWAITS_GROUP ? this.#calls.find(answer) : this.#plan.members[0]
+  }
+
+  #settle(member: Member, outcome: MemberOutcome): void {
     member.outcome = outcome
     this.#winner ??= member
-    if (this.#isComplete) this.#interruption = undefined
+    this.#calls.end(member)
+    while (this.#byDeadline.at(-1)?.outcome) this.#byDeadline.pop()
+    if (this.#isComplete && !this.#calls.isLarge) this.#interruption = undefined
   }
 }

@@ -9,5 +9,6 @@ export type { Handler, Kind, KindOptions, QueryHandler, RetryOptions } from './k
 export type { MessageOptions } from './messages.js'
 export type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 export type { Mail, Message, Sealed, Timer, Version } from './protocol.js'
+export type { StepOptions } from './step-function.js'
 export type { Table } from './table.js'
 export type { Call, Wait } from './wait.js'

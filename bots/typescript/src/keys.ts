@@ -6,15 +6,23 @@ export type KeyPart = string | number | bigint
 export type Key = KeyPart | readonly KeyPart[]
 
 const TEXT_BYTES_MAX = 128
+/** In the key of a row, it follows a text that would otherwise be read as a number. It sorts before every printable character. */
+const TEXT_MARK = '\x1f'
 
 /** Encodes a key so that the node's byte order is the natural order. */
 export function encodeKey(key: Key): string {
   return partsOf(key).map(encodePart).join('\t')
 }
 
-/** Encodes a key that must be read back unchanged. */
+export function encodeRowKey(key: Key): string {
+  return partsOf(key)
+    .map((part) => encodePart(part) + (readsAsNumber(part) ? TEXT_MARK : ''))
+    .join('\t')
+}
+
+/** Encodes the key of an actor, which must be read back unchanged. */
 export function encodeStoredKey(key: Key): string {
-  if (partsOf(key).some((part) => typeof part === 'string' && decodePart(part) !== part))
+  if (partsOf(key).some(readsAsNumber))
     throw new CallFailed('A name must not be a text of twenty digits that reads as a 64-bit number.')
   return encodeKey(key)
 }
@@ -39,6 +47,10 @@ export function splitKind(kind: string): [bot: string, kind: string] {
   return [kind.slice(0, Math.max(0, at)), kind.slice(at + 1)]
 }
 
+function readsAsNumber(part: KeyPart): boolean {
+  return typeof part === 'string' && typeof decodePart(part) !== 'string'
+}
+
 function partsOf(key: Key): readonly KeyPart[] {
   return Array.isArray(key) ? key : [key as KeyPart]
 }
@@ -59,7 +71,7 @@ function encodeInteger(part: number | bigint): string {
 }
 
 function decodePart(part: string): KeyPart {
-  if (!/^-?\d{20}$/.test(part)) return part
+  if (!/^-?\d{20}$/.test(part)) return part.replace(TEXT_MARK, '')
   const bits = BigInt(part.slice(-20))
   const isNegative = part.startsWith('-')
   if (bits >= 2n ** 64n || (isNegative && bits < 2n ** 63n)) return part

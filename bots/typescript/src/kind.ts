@@ -92,9 +92,14 @@ export class Kind<State = unknown> {
   }
 
   /** @internal */
-  get declared(): { events: string[]; queries: string[]; hasDeadLetterHandler: boolean } {
+  get declared(): { events: string[]; queries: string[]; hasDeadLetterHandler: boolean; openTo: readonly string[] } {
     const hasDeadLetterHandler = this.#deadLetterHandler !== undefined
-    return { events: [...this.#routes.keys()], queries: [...this.#queries.keys()], hasDeadLetterHandler }
+    return {
+      events: [...this.#routes.keys()],
+      queries: [...this.#queries.keys()],
+      hasDeadLetterHandler,
+      openTo: this.#options.openTo ?? []
+    }
   }
 
   /** @internal `first` is the turn that started the invocation. */

@@ -129,7 +129,7 @@ function claimName({ step }: Execution, name: string): void {
 }
 
 /** The key depends on the cause and not on the attempt, so it is the same after a crash, a retry and a restore. */
-function idempotencyKey({ bot, user, number, message, timer, sealed, mail }: TurnRequest, name: string): string {
+export function idempotencyKey({ bot, user, number, message, timer, sealed, mail }: TurnRequest, name: string): string {
   const ofTimer = timer && (timer.id ?? [timer.name, timer.due_ms])
   const cause = message?.link ?? ofTimer ?? (sealed && ['sealed', sealed.message]) ?? mail?.id ?? number
   return sha256(JSON.stringify([bot, user, cause, name])).slice(0, 32)

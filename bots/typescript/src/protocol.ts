@@ -4,6 +4,11 @@ export const CONTRACT = 3
 export const DEADLINE_TIMER = 'signet:call'
 export const AWAITS_GROUP = 'signet:wait'
 export const WAITS_MAX = 100
+/** Of c.all, which starts them over several turns. */
+export const MEMBERS_MAX = 10_000
+/** The senders of the answers with which steps and signals resume a handler. */
+export const STEP_SENDER = 'signet:step/'
+export const SIGNAL_SENDER = 'signet:signal/'
 /** A call's number is its turn's number, plus its index times MEMBER_STEP, plus RACING if it is a member of `first`. */
 export const MEMBER_STEP = 2 ** 40
 export const RACING = 2 ** 50
@@ -128,6 +133,11 @@ export interface TurnRequest extends Cause {
   sent?: WantedRequest[]
   given_up?: string
   query?: string
+  cache?: { key: number; from: number; drop: number[] }
+  /** The request runs this member of the wait in which its journal ends. It has no cause, time or state. */
+  step?: number
+  /** The step with this id is to stop. The request has no other fields, and gets no result. */
+  stop?: boolean
 }
 
 export interface Outgoing extends Content {
@@ -159,6 +169,16 @@ export interface WantedRequest extends Content {
   compare?: boolean
 }
 
+export interface StepPolicy {
+  timeout_ms: number
+  attempts?: number
+  retry_ms?: number
+}
+
+export interface WantedStep extends StepPolicy {
+  index: number
+}
+
 export interface Suspension {
   awaits: string
   fingerprint: string
@@ -167,6 +187,10 @@ export interface Suspension {
   blocks?: boolean
   callees?: string[]
   continues?: boolean
+  resumable?: boolean
+  steps?: WantedStep[]
+  signals?: string[]
+  senders?: readonly string[]
 }
 
 export interface FailureRule {
@@ -194,6 +218,7 @@ export interface TurnResult extends Demand {
   journal?: Suspension | 'end' | 'keep'
   outside?: Recorded[]
   rule?: FailureRule
+  needs_journal?: boolean
   error?: string
   trace?: string
 }

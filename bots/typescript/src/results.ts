@@ -46,7 +46,11 @@ function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRu
   try {
     checkRecordedCalls(execution)
     if (outcome.kind === 'refused') refuse(execution, outcome.sentence, outcome.cancelled)
-    else execution.earlierStates.check(execution.step.changes.state?.value)
+    else
+      execution.earlierStates.check(
+        execution.step.changes.state?.value,
+        execution.isResumable && outcome.kind === 'suspended'
+      )
     if (outcome.kind === 'ended') finish(execution)
     return { ...changesOf(execution), journal: journalOf(execution, outcome) }
   } catch (error) {
@@ -108,7 +112,7 @@ function changesOf({ step }: Execution): TurnResult {
 
 function journalOf({ now }: Execution, outcome: Outcome): TurnResult['journal'] {
   if (outcome.kind === 'suspended') return outcome.journal
-  if (!now.journal) return undefined
+  if (!now.journal && !now.cache) return undefined
   const awaitsAnotherAnswer = outcome.kind === 'refused' && now.message
   return awaitsAnotherAnswer ? 'keep' : 'end'
 }

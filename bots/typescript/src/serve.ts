@@ -19,8 +19,14 @@ export async function serve(program: Program): Promise<never> {
     const isWitnessed = option === '--witness' && value !== '0'
     openRowSocket()
     openCheckpointSocket()
+    const steps = new Map<number, AbortController>()
     await answerRequests(async (request) => {
-      const result = await (isWitnessed ? witnessTurn(program, request) : program.turn(request))
+      if (request.stop) return steps.get(request.id)?.abort()
+      if (request.step !== undefined) steps.set(request.id, new AbortController())
+      const result = await (isWitnessed
+        ? witnessTurn(program, request)
+        : program.turn(request, steps.get(request.id)?.signal))
+      steps.delete(request.id)
       await writeLine({ id: request.id, ...result })
     })
   }

@@ -23,6 +23,7 @@ export class Step {
   readonly asked = new Set<string>()
   readonly requests: unknown[] = []
   queries = 0
+  hasReadRows = false
   /** The size of `outside`. It is computed for the first new effect. */
   recordedBytes?: number
   readonly random: () => number

@@ -1,6 +1,6 @@
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
-import { compareKeys, decodeKey, encodeKey, encodeStoredKey, isWithin, type Key } from './keys.js'
+import { compareKeys, decodeKey, encodeKey, encodeRowKey, isWithin, type Key } from './keys.js'
 import { checkOptions } from './options.js'
 import type { Row } from './protocol.js'
 import { toStoredJson } from './values.js'
@@ -24,7 +24,7 @@ export class Table<Value> {
   }
 
   async find(key: Key): Promise<Value | undefined> {
-    const [row] = await this.#read(encodeKey(key), encodeKey(key) + '\x01', 1)
+    const [row] = await this.#readUnder(key, '\x01', 1)
     return row?.[1]
   }
 
@@ -36,47 +36,63 @@ export class Table<Value> {
     const { about } = options
     const { now } = this.#execution
     const copy: unknown = JSON.parse(toStoredJson(value, 'a row'))
-    this.#change({ key: `${this.#name}/${encodeStoredKey(key)}`, value: copy, about: now.actor ? about : now.user })
+    this.#change({ key: `${this.#name}/${encodeRowKey(key)}`, value: copy, about: now.actor ? about : now.user })
   }
 
   erase(key: Key): void {
-    this.#change({ key: `${this.#name}/${encodeKey(key)}`, value: null })
+    this.#change({ key: `${this.#name}/${this.#locate(key, '\x01')}`, value: null })
   }
 
   async all(limit = NO_LIMIT): Promise<[Key, Value][]> {
-    return this.#read('', undefined, limit)
+    return this.#read(() => [''], limit)
   }
 
   async range(from: Key, before: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
-    return this.#read(encodeKey(from), encodeKey(before), limit)
+    return this.#read(() => [this.#locate(from, '\n'), this.#locate(before, '\n')], limit)
   }
 
   async after(key: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
-    return this.#read(encodeKey(key) + '\x01', undefined, limit)
+    return this.#read(() => [encodeRowKey(key) + '\x01'], limit)
   }
 
   /** Returns the rows whose keys begin with these parts. */
   async under(parts: Key, limit = NO_LIMIT): Promise<[Key, Value][]> {
-    return this.#read(encodeKey(parts), encodeKey(parts) + '\n', limit)
+    return this.#readUnder(parts, '\n', limit)
   }
 
   #change(row: Row): void {
     this.#execution.changes.rows.set(row.key, row)
   }
 
-  #read(from: string, before: string | undefined, limit: number): Promise<[Key, Value][]> {
+  /** Earlier releases found the row of a number also by the text of its twenty digits. */
+  #locate(key: Key, end: string): string {
+    const [marked, plain] = [encodeRowKey(key), encodeKey(key)]
+    const has = (name: string) => this.#collect(`${this.#name}/${name}`, `${this.#name}/${name}${end}`, 1).length > 0
+    return marked !== plain && !has(marked) && has(plain) ? plain : marked
+  }
+
+  #readUnder(key: Key, end: string, limit: number): Promise<[Key, Value][]> {
+    return this.#read(() => {
+      const name = this.#locate(key, end)
+      return [name, name + end]
+    }, limit)
+  }
+
+  #read(findBounds: () => [from: string, before?: string], limit: number): Promise<[Key, Value][]> {
     const prefix = `${this.#name}/`
-    const end = before === undefined ? `${this.#name}0` : prefix + before // "0" follows "/"
-    return this.#execution.perform(() =>
-      this.#collect(prefix + from, end, Math.min(Math.trunc(limit), NO_LIMIT)).map((row) => [
+    return this.#execution.perform(() => {
+      const [from, before] = findBounds()
+      const end = before === undefined ? `${this.#name}0` : prefix + before // "0" follows "/"
+      return this.#collect(prefix + from, end, Math.min(Math.trunc(limit), NO_LIMIT)).map((row) => [
         decodeKey(row.key.slice(prefix.length)),
         JSON.parse(JSON.stringify(row.value))
       ])
-    )
+    })
   }
 
   #collect(from: string, before: string, limit: number): Row[] {
     const { request, changes } = this.#execution.step
+    this.#execution.step.hasReadRows = true
     let found: Row[] = []
     while (compareKeys(from, before) < 0 && found.length < limit) {
       const known =

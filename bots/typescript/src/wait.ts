@@ -1,7 +1,8 @@
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
-import type { Member, Plan } from './group.js'
-import { WAITS_MAX } from './protocol.js'
+import type { Plan } from './group.js'
+import type { Member } from './member.js'
+import { MEMBERS_MAX, WAITS_MAX } from './protocol.js'
 
 /** Something that a handler can wait for. It starts nothing until it is awaited, alone or in a group, exactly once. */
 export class Wait<T> implements PromiseLike<T> {
@@ -32,12 +33,13 @@ export class Wait<T> implements PromiseLike<T> {
 
   /** @internal */
   static group<T>(execution: Execution, mode: 'all' | 'first', waits: unknown[]): Wait<T> {
-    if (waits.length > WAITS_MAX) throw new BotError(`a group has ${waits.length} waits, and ${WAITS_MAX} are allowed`)
+    const limit = mode === 'all' ? MEMBERS_MAX : WAITS_MAX
+    if (waits.length > limit) throw new BotError(`a group has ${waits.length} waits, and ${limit} are allowed`)
     if (mode === 'first' && waits.length === 0) throw new BotError('c.first needs at least one wait')
     const members = waits.flatMap((wait) => {
       const plan = Wait.#claim(wait)
       if (plan.mode !== 'one' || plan.timeout !== undefined)
-        throw new BotError('the members of a group are calls and sleeps; groups cannot be nested')
+        throw new BotError('the members of a group are calls, steps, signals and sleeps; groups cannot be nested')
       return plan.members
     })
     return new Wait(execution, { mode, members })
@@ -59,7 +61,7 @@ export class Wait<T> implements PromiseLike<T> {
   }
 }
 
-/** The wait for a call. Once its group has ended, however that happened, it tells what became of the call. */
+/** The wait for a call, a step or a signal. Once its group has ended in any way, it tells what became of it. */
 export class Call<T> extends Wait<T> {
   readonly #member: Member
 

@@ -1,4 +1,5 @@
 // The steps of the conformance suite's scripts, which tests/system/bots/conformance/conformer.py describes.
+import { once } from 'node:events'
 import { BotError, CallFailed, type Call, type Context, type Key, type NamedRequest, type Wait } from 'signet-bot'
 import { encodeKey } from '../src/keys.js'
 
@@ -7,7 +8,7 @@ export interface Notes {
 }
 
 type Step = [verb: string, ...values: unknown[]]
-type Member = ['sleep', number] | ['call', Key, Step[], Options?]
+type Member = ['sleep', number] | ['call', Key, Step[], Options?] | ['signal', string] | ['run', string, Step, Options?]
 type Request = [name: string, method: string, path: string, body: string, headers?: Record<string, string>]
 
 interface Options {
@@ -19,6 +20,8 @@ interface Options {
   within_ms?: number
   after_ms?: number
   timeout_ms?: number
+  attempts?: number
+  retry_ms?: number
 }
 
 /** A verb is given the values of its step, or `last` if there are none. What it returns becomes `last`. */
@@ -155,7 +158,35 @@ function inputVerbs(script: Script): Verbs {
   }
 }
 
-function waitVerbs({ c }: Script): Verbs {
+function work(script: Script, [verb, ...values]: Step, key: string, signal: AbortSignal): unknown {
+  const verbs: Verbs = {
+    ...messageVerbs(script),
+    ...dataVerbs(script),
+    ...inputVerbs(script),
+    step_key: () => key,
+    decline: (text: string) => Promise.reject(new CallFailed(text)),
+    crash: () => process.exit(3),
+    block: () => new Promise(() => {}),
+    until_stopped: async (text: string) => {
+      console.log(`${text} runs`)
+      if (!signal.aborted) await once(signal, 'abort')
+      console.log(`${text} stopped`)
+    }
+  }
+  return (verbs[verb] as (...values: unknown[]) => unknown)(...values)
+}
+
+function waitOf(script: Script, member: Member): Wait<unknown> {
+  const { c } = script
+  if (member[0] === 'sleep') return c.sleep(member[1])
+  if (member[0] === 'signal') return c.signal(member[1])
+  if (member[0] === 'call') return c.call(...mail('call', member[1], member[2], member[3]))
+  const [, name, step, { timeout_ms: timeout, attempts, retry_ms: retryFor } = {}] = member
+  return c.run(name, (key, signal) => work(script, step, key, signal), { timeout, attempts, retryFor })
+}
+
+function waitVerbs(script: Script): Verbs {
+  const { c } = script
   let calls: Call<string>[] = []
   const call = async (key: Key, steps: Step[], options?: Options) => {
     const answer = await c.call<string | Notes>(...mail('call', key, steps, options))
@@ -164,9 +195,7 @@ function waitVerbs({ c }: Script): Verbs {
   const group =
     <T>(combine: (waits: Wait<unknown>[]) => Wait<T>, show: (result: T) => string) =>
     (members: Member[], options: Options = {}) => {
-      const waits = members.map((each) =>
-        each[0] === 'sleep' ? c.sleep(each[1]) : c.call(...mail('call', each[1], each[2], each[3]))
-      )
+      const waits = members.map((each) => waitOf(script, each))
       calls = waits.filter((wait): wait is Call<string> => 'succeeded' in wait)
       const wait = options.timeout_ms === undefined ? combine(waits) : c.timeout(combine(waits), options.timeout_ms)
       return caught(wait.then(show), options)
@@ -186,6 +215,8 @@ function waitVerbs({ c }: Script): Verbs {
       (waits) => c.first(waits),
       (result) => result.join(':')
     ),
+    tell_many: (keys: Key[] | 'table', steps: Step[]) =>
+      c.tellMany('box', keys === 'table' ? c.table('notes') : keys, JSON.stringify(steps)),
     outcomes: () => calls.map(outcomeOf).join(),
     ask: () => c.ask('Text?'),
     ask_within: (duration: number) => c.timeout(c.ask('Text?'), duration).catch(describe),

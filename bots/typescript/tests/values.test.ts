@@ -57,8 +57,37 @@ test('keys come back unchanged and in the order of the node', async () => {
 })
 
 test('a key that would not come back is refused', async () => {
-  for (const key of [1.5, 2 ** 53, 2n ** 64n, '0'.repeat(20), 'ä'.repeat(65)])
+  for (const key of [1.5, 2 ** 53, 2n ** 64n, 'ä'.repeat(65)])
     await start((c) => c.table('rows').put(key, true)).alice.gotObject('Refusal')
+})
+
+test('a text of twenty digits is another key than its number', async () => {
+  const text = '7'.padStart(20, '0')
+  const keys = [7, text, [text, 1], 8]
+  const { alice } = start(async (c) => {
+    const table = c.table<number>('rows')
+    keys.forEach((key, place) => table.put(key, place))
+    assert.deepEqual(
+      await table.all(),
+      keys.map((key, place) => [key, place])
+    )
+    assert.equal(await table.find(text), 1)
+    assert.equal((await table.under(text)).length, 2)
+    table.erase(text)
+    c.reply((await table.all()).map(([, place]) => place).join())
+  })
+  await alice.got('0,2,3')
+})
+
+test('the result of a step comes back unchanged, or fails it without a repeat', async () => {
+  let runs = 0
+  const { alice } = start(async (c) => {
+    for (const value of [undefined, null, '', 'null', Buffer.from('text'), 0, [1.5, { a: 'ü' }]])
+      assert.deepEqual(await c.run('value', async () => value), value)
+    await c.run('date', () => new Date(runs++)).catch((failure) => c.reply(String(failure)))
+  })
+  assert.match(await alice.got(), /its result has an instance of Date/)
+  assert.equal(runs, 1)
 })
 
 test('checkReplay names the line that reads the clock or draws a random number', async () => {

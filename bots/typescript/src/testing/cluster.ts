@@ -2,6 +2,7 @@ import type { Program } from '../bot.js'
 import { seededRandom, sha256 } from '../bytes.js'
 import type { Cause, Message, Outgoing, TurnRequest, TurnResult, Version } from '../protocol.js'
 import { FileStore } from './files.js'
+import { HandlerCache, type Journal } from './handler-cache.js'
 import type { Service } from './http.js'
 import { Actor, type Letter, type Task } from './model.js'
 
@@ -22,7 +23,11 @@ export class Cluster {
   readonly files = new FileStore()
   readonly config: Record<string, string> = {}
   readonly services: Record<string, Service> = {}
-  readonly committed: { program: Program; request: TurnRequest; result: TurnResult }[] = []
+  readonly committed: { program: Program; request: TurnRequest; journal?: Journal; result: TurnResult }[] = []
+  readonly turnCache = new HandlerCache()
+  readonly stepCache = new HandlerCache()
+  /** Their next turns may have changed. */
+  touched = new Set<Actor>()
   readonly random: () => number
   readonly #inboxes = new Map<string, Outgoing[]>()
   #count = 0
@@ -57,6 +62,7 @@ export class Cluster {
   actor(bot: string, name: string): Actor {
     const found = this.actors.get(`${bot}/${name}`) ?? new Actor(bot, name)
     this.actors.set(`${bot}/${name}`, found)
+    this.touched.add(found)
     return found
   }
 
@@ -75,8 +81,4 @@ export class Cluster {
     const message: Message = { ...content, type, link: this.newLink(), position, index: position, time_ms: this.now }
     this.actor(bot, `user/${author}`).waiting.push(this.task({ message }))
   }
-}
-
-export function copyJson<T>(value: T): T {
-  return JSON.parse(JSON.stringify(value))
 }

@@ -30,7 +30,7 @@ export function eraseFromMail(cluster: Cluster, mail: Mail): void {
 }
 
 function eraseFromJournal(person: string, invocation: Invocation | undefined): void {
-  if (invocation?.about === person) invocation.steps = undefined
+  if (invocation?.about === person || invocation?.signalledBy.has(person)) invocation.steps = undefined
   if (!invocation?.steps) return
   invocation.steps = invocation.steps.map((step) => {
     const rows = step.rows?.filter((row) => row.about !== person)

@@ -1,10 +1,12 @@
 import { DEADLINE_TIMER, addressOf } from '../protocol.js'
 import type { JournalStep, Suspension, TurnRequest, TurnResult } from '../protocol.js'
 import type { Cluster } from './cluster.js'
+import type { Journal } from './handler-cache.js'
 import { KIB, rowSize, sum } from './limits.js'
 import { endsWait, type Actor, type Invocation, type Release, type Task } from './model.js'
 
 const JOURNAL_BYTES_MAX = 2048 * KIB
+const RESUMABLE_JOURNAL_BYTES_MAX = 16_384 * KIB
 
 export interface Turn {
   actor: Actor
@@ -12,6 +14,7 @@ export interface Turn {
   release: Release
   resumed?: Invocation
   request: TurnRequest
+  journal?: Journal
 }
 
 /** Suspends, continues or ends the invocation. Returns an error, and changes nothing, if the journal gets too large. */
@@ -23,16 +26,19 @@ export function updateJournal(cluster: Cluster, turn: Turn, result: TurnResult):
   if (typeof update !== 'object') return undefined
   const step = makeStep(request, update)
   const size = (resumed?.size ?? 0) + Buffer.byteLength(step.request) + sum(step.rows ?? [], rowSize)
-  if (size > JOURNAL_BYTES_MAX)
-    return `the journal of this handler would have ${size} bytes, and ${JOURNAL_BYTES_MAX} are allowed`
+  const limit = update.resumable ? RESUMABLE_JOURNAL_BYTES_MAX : JOURNAL_BYTES_MAX
+  if (size > limit) return `the journal of this handler would have ${size} bytes, and ${limit} are allowed`
   const wait = makeWait(cluster, turn, update, result)
   const { mail } = task.cause
+  const steps = resumed?.steps ?? []
+  steps.push(step)
   actor.suspended = {
     release: { program: turn.release.program, moved: false },
-    steps: [...(resumed?.steps ?? []), step],
+    steps,
     size,
     origin: resumed?.origin ?? task,
     about: resumed?.about ?? (mail?.personal === false ? undefined : mail?.about),
+    signalledBy: resumed?.signalledBy ?? new Set(),
     isPinned: Boolean(resumed?.isPinned || wait.blocks || actor.attempts?.pin),
     wasRetried: Boolean(resumed?.wasRetried || task.letter),
     wasCancelled: Boolean(resumed?.wasCancelled),
@@ -55,10 +61,14 @@ function makeStep(request: TurnRequest, { awaits, fingerprint, keeps_state }: Su
 function makeWait(cluster: Cluster, turn: Turn, update: Suspension, result: TurnResult): Invocation['wait'] {
   const loneCall = update.blocks ? undefined : result.mail?.find(({ kind }) => kind === 'call')
   const due_ms = loneCall?.deadline_ms ?? update.deadline_ms
-  const delay = update.continues && turn.resumed ? turn.resumed.wait.delay : cluster.now - turn.request.now_ms
+  const continued = update.continues ? turn.resumed?.wait : undefined
+  const delay = continued?.delay ?? cluster.now - turn.request.now_ms
+  const started = (update.steps ?? []).map((step) => ({ ...cluster.task({}), step: { ...step, failures: 0 } }))
   return {
-    awaits: update.awaits,
-    number: update.continues && turn.resumed ? turn.resumed.wait.number : turn.request.number,
+    ...update,
+    length: continued?.length ?? (turn.journal?.length ?? 0) + 1,
+    attempts: [...(continued?.attempts ?? []), ...started],
+    number: continued?.number ?? turn.request.number,
     blocks: Boolean(update.blocks || loneCall),
     callees: loneCall ? [addressOf(loneCall)] : (update.callees ?? []),
     deadline: due_ms ? makeDeadline(cluster, due_ms, delay) : undefined,

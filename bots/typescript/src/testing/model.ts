@@ -1,7 +1,17 @@
 // What a node stores about conversations and actors.
 import type { Program } from '../bot.js'
 import { isAnswer } from '../protocol.js'
-import type { Cause, JournalStep, Mail, Recorded, Row, TimerChange, TurnRequest } from '../protocol.js'
+import type {
+  Cause,
+  JournalStep,
+  Mail,
+  Recorded,
+  Row,
+  Suspension,
+  TimerChange,
+  TurnRequest,
+  WantedStep
+} from '../protocol.js'
 
 /** A cause that waits for its turn. */
 export interface Task {
@@ -16,6 +26,17 @@ export interface Task {
   letter?: Letter
   /** The rule of a recurring timer. */
   schedule?: TimerChange
+}
+
+export interface StepAttempts extends WantedStep {
+  failures: number
+  firstFailure?: number
+  error?: string
+}
+
+/** The next attempt of a step, which is no turn. */
+export interface StepTask extends Task {
+  step: StepAttempts
 }
 
 export interface Release {
@@ -33,11 +54,15 @@ export interface Invocation {
   origin: Task
   /** The person whose erasure deletes the journal. */
   about?: string
+  /** The journal is also erased with these people. */
+  signalledBy: Set<string>
   isPinned: boolean
   wasRetried: boolean
   wasCancelled: boolean
-  wait: {
-    awaits: string
+  wait: Pick<Suspension, 'awaits' | 'resumable' | 'signals' | 'senders'> & {
+    /** Of the journal when the wait began. */
+    length: number
+    attempts: StepTask[]
     /** The number of the turn that started the wait. */
     number: number
     blocks: boolean
@@ -97,6 +122,19 @@ export function isCancel(task: Task): boolean {
   return task.cause.mail?.kind === 'cancel'
 }
 
+export function backoff(earlierFailures: number): number {
+  return Math.min(60_000, 200 * 2 ** earlierFailures)
+}
+
+function isSignal(
+  { signals = [], senders = [] }: Invocation['wait'],
+  { cause: { mail }, letter }: Task,
+  now: number
+): boolean {
+  const isOpen = mail?.kind === 'tell' || (mail?.kind === 'call' && now < (mail.deadline_ms ?? Infinity))
+  return isOpen && !letter && signals.includes(mail.type ?? '') && (!mail.bot || senders.includes(mail.bot))
+}
+
 export function byDueTime(left: Task, right: Task): number {
   return left.due - right.due || left.order - right.order
 }
@@ -122,10 +160,20 @@ export class Actor {
     return this.name.startsWith('user/') ? this.name.slice('user/'.length) : undefined
   }
 
-  next(): { at: number; task: Task } | undefined {
+  next(now: number): { at: number; task: Task } | undefined {
     if (this.attempts) return { at: this.attempts.next, task: this.attempts.task }
-    const task = this.#nextTask()
+    const task = this.#nextTask(now)
     return task && { at: task.due, task }
+  }
+
+  get failingSteps(): StepTask[] {
+    return this.suspended?.wait.attempts.filter(({ step }) => step.failures > 0) ?? []
+  }
+
+  /** The times of the retries that are limited by a number of attempts. */
+  get countedRetries(): number[] {
+    if (this.attempts) return this.attempts.isOutage ? [] : [this.attempts.next]
+    return this.failingSteps.flatMap(({ step, due }) => (step.attempts ? due : []))
   }
 
   /** The mail that has arrived and has not been handled. */
@@ -133,14 +181,19 @@ export class Actor {
     return this.waiting.flatMap((task) => task.cause.mail ?? [])
   }
 
-  /** Answers and cancellations overtake other work, and are all that a blocked actor handles besides its deadline. */
-  #nextTask(): Task | undefined {
+  /** Answers and cancellations overtake other work. */
+  #nextTask(now: number): Task | undefined {
     const urgent = this.waiting.find((task) => !task.letter && (endsWait(task) || isCancel(task)))
     const wait = this.suspended?.wait
-    if (wait?.blocks) return urgent ?? wait.deadline
+    if (wait?.blocks) return urgent ?? (this.suspended?.steps ? this.#nextInWait(wait, now) : wait.deadline)
     const retry = this.waiting.find((task) => task.letter)
     if (retry || this.stoppedBy) return retry
     const others = [...this.waiting, ...this.timers.values(), ...(wait?.deadline ? [wait.deadline] : [])]
     return urgent ?? others.sort(byDueTime)[0]
+  }
+
+  #nextInWait(wait: Invocation['wait'], now: number): Task | undefined {
+    const signals = wait.signals ? this.waiting.filter((task) => isSignal(wait, task, now)) : []
+    return [...signals, ...wait.attempts].concat(wait.deadline ?? []).sort((left, right) => left.due - right.due)[0]
   }
 }

@@ -124,5 +124,8 @@ function describeFailures({ letters, actors }: Cluster): string {
   const waiting = [...actors.values()].flatMap(({ name, attempts }) =>
     attempts?.isOutage ? `\n${name} waits for the end of an outage: ${attempts.error}` : []
   )
-  return [...failed, ...waiting].join('')
+  const steps = [...actors.values()].flatMap(({ name, failingSteps: [first] }) =>
+    first ? `\nin ${name}, ${first.step.error}` : []
+  )
+  return [...failed, ...waiting, ...steps].join('')
 }

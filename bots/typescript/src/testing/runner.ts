@@ -4,7 +4,8 @@ import { readContent, sha256, splitOnce, writeRecorded } from '../bytes.js'
 import { compareKeys, isWithin } from '../keys.js'
 import { CONTRACT, isInternal } from '../protocol.js'
 import type { Cause, Content, Demand, Range, Recorded, TurnRequest, TurnResult, WantedRequest } from '../protocol.js'
-import { Cluster, copyJson } from './cluster.js'
+import { Cluster } from './cluster.js'
+import { copyJson, type Journal } from './handler-cache.js'
 import { encodeResponse, fetchInto, type RequestFailure } from './http.js'
 import type { Actor } from './model.js'
 
@@ -31,10 +32,11 @@ export async function runProgram(
   cluster: Cluster,
   actor: Actor,
   program: Program,
-  request: TurnRequest
+  request: TurnRequest,
+  journal?: Journal
 ): Promise<TurnResult> {
   for (;;) {
-    const result = copyJson(await program.turn(copyJson(request)))
+    const result = await cluster.turnCache.run((each) => program.turn(each), request, journal)
     const recorded = request.outside ?? []
     const outside = (request.outside = result.outside ?? [])
     const wanted = [result.http ?? []].flat()

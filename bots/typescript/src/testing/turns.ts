@@ -1,37 +1,56 @@
 // Which turn runs next, how it starts, and what happens when it fails.
 import { fail } from 'node:assert'
 import { MEMBER_STEP, RACING, type TurnResult } from '../protocol.js'
-import { copyJson, type Cluster } from './cluster.js'
+import type { Cluster } from './cluster.js'
 import { commit, endTask, findRejection } from './commit.js'
+import { copyJson } from './handler-cache.js'
 import { updateJournal, type Turn } from './journals.js'
 import { REPORTS, addLetter, forgetLetter } from './letters.js'
 import { findExcess } from './limits.js'
 import { applyCancel, post, refusalOf } from './mail.js'
-import { byDueTime, endsWait, isCancel } from './model.js'
+import { backoff, byDueTime, endsWait, isCancel } from './model.js'
 import type { Actor, Attempts, Invocation, Release, Task } from './model.js'
 import { CRASH_RATE, makeRequest, runProgram } from './runner.js'
+import { runNextStep, takeSignal } from './steps.js'
 
 const TURNS_AT_ONCE_MAX = 100_000
 const ABORTED: TurnResult = { error: 'an operator cancelled this turn while it was failing', rule: { attempts: 1 } }
 
 export async function runUntil(cluster: Cluster, end: number): Promise<void> {
+  for (;;) {
+    const next = [...cluster.actors.values()].reduce(
+      (time, actor) => Math.min(time, actor.next(cluster.now)?.at ?? time),
+      Infinity
+    )
+    cluster.now = Math.max(cluster.now, Math.min(next, end))
+    if (next > end) return
+    await runDueTurns(cluster)
+  }
+}
+
+async function runDueTurns(cluster: Cluster): Promise<void> {
+  const due = new Map<Actor, { actor: Actor; task: Task }>()
+  cluster.touched = new Set(cluster.actors.values())
   for (let turns = 0; turns <= TURNS_AT_ONCE_MAX; turns++) {
-    const work = [...cluster.actors.values()].flatMap((actor) => {
-      const next = actor.next()
-      return next && next.at <= end ? { actor, ...next } : []
-    })
-    const earliest = work.reduce((time, { at }) => Math.min(time, at), end)
-    if (earliest > cluster.now) [cluster.now, turns] = [earliest, 0]
-    const due = work.filter(({ at }) => at <= cluster.now).sort((left, right) => byDueTime(left.task, right.task))
-    const chosen = due[cluster.seed ? Math.floor(cluster.random() * due.length) : 0]
-    if (!chosen) return
-    await start(cluster, chosen.actor, chosen.task)
+    for (const actor of cluster.touched) {
+      const next = actor.next(cluster.now)
+      if (next && next.at <= cluster.now) due.set(actor, { actor, task: next.task })
+      else due.delete(actor)
+    }
+    if (due.size === 0) return
+    const work = [...due.values()]
+    const drawn = cluster.seed ? work[Math.floor(cluster.random() * work.length)] : undefined
+    const { actor, task } = drawn ?? work.reduce((first, each) => (byDueTime(each.task, first.task) < 0 ? each : first))
+    cluster.touched = new Set([actor])
+    await start(cluster, actor, task)
   }
   fail('endless loop: turns keep running without time advancing')
 }
 
 async function start(cluster: Cluster, actor: Actor, task: Task): Promise<void> {
   if (isCancel(task)) return applyCancel(cluster, actor, task)
+  if (actor.suspended?.wait.blocks && !endsWait(task))
+    return 'step' in task ? runNextStep(cluster, actor, actor.suspended) : takeSignal(cluster, actor, task)
   const { mail } = task.cause
   const resumed = findResumed(actor, task)
   if (endsWait(task) && !resumed) {
@@ -69,8 +88,8 @@ async function attempt(cluster: Cluster, actor: Actor, task: Task, resumed: Invo
   const attempts = (actor.attempts ??= { task, since: now, next: now, count: 0, faults: 0, isOutage: false, outside })
   attempts.fixedInputs ??= task.letter?.fixedInputs
   const turn = prepare(cluster, actor, attempts, resumed)
-  const { release, request } = turn
-  const result = attempts.isAborted ? ABORTED : await runProgram(cluster, actor, release.program, request)
+  const { release, request, journal } = turn
+  const result = attempts.isAborted ? ABORTED : await runProgram(cluster, actor, release.program, request, journal)
   attempts.outside = request.outside ?? []
   if (cluster.seed && cluster.random() < CRASH_RATE) return
   const error =
@@ -79,7 +98,7 @@ async function attempt(cluster: Cluster, actor: Actor, task: Task, resumed: Invo
     findRejection(cluster, actor, result) ??
     updateJournal(cluster, turn, result)
   if (error !== undefined) return noteFailure(cluster, turn, attempts, { ...result, error })
-  cluster.committed.push({ program: release.program, request, result: copyJson(result) })
+  cluster.committed.push({ program: release.program, request, journal, result: copyJson(result) })
   endTask(cluster, actor, task)
   if (task.letter) forgetLetter(cluster, task.letter)
   commit(cluster, actor, request, result, Boolean(task.letter || resumed?.wasRetried || resumed?.wasCancelled))
@@ -100,14 +119,15 @@ function prepare(cluster: Cluster, actor: Actor, attempts: Attempts, resumed: In
     ...attempts.fixedInputs,
     attempt: attempts.count + 1,
     outside: attempts.outside.filter(({ name }) => !name.startsWith('signet:query/') || actedOn.has(name)),
-    journal: resumed?.steps,
     begun: attempts.pin !== undefined,
     checkpoints: Boolean(cluster.seed),
     moved: release.moved
   }
   const hasStarted = pinned || attempts.count > 0 || letter
   if (request.mail?.kind === 'call' && hasStarted) request.mail.deadline_ms = Number.MAX_SAFE_INTEGER
-  return { actor, task, release, resumed, request }
+  const steps = resumed?.steps
+  const journal = steps && { steps, length: steps.length, isResumable: Boolean(resumed.wait.resumable) }
+  return { actor, task, release, resumed, request, journal }
 }
 
 async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, result: TurnResult): Promise<void> {
@@ -118,7 +138,7 @@ async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, res
   } = result.rule ?? {}
   attempts.isOutage = outage !== undefined && retry_ms > 0
   attempts.error = result.error
-  attempts.next = cluster.now + Math.min(60_000, 200 * 2 ** attempts.count++)
+  attempts.next = cluster.now + backoff(attempts.count++)
   attempts.faults += attempts.isOutage ? 0 : 1
   const isLast = attempts.isOutage ? cluster.now >= attempts.since + retry_ms : attempts.faults >= faultsMax
   if (isLast) await giveUp(cluster, turn, result)
@@ -126,7 +146,7 @@ async function noteFailure(cluster: Cluster, turn: Turn, attempts: Attempts, res
 
 async function giveUp(
   cluster: Cluster,
-  { actor, task, release, resumed, request }: Turn,
+  { actor, task, release, resumed, request, journal }: Turn,
   failure: TurnResult
 ): Promise<void> {
   const results = request.outside ?? []
@@ -139,7 +159,7 @@ async function giveUp(
     given_up: failure.error,
     begun: true
   }
-  const { send, mail, timers, rule } = await runProgram(cluster, actor, release.program, last)
+  const { send, mail, timers, rule } = await runProgram(cluster, actor, release.program, last, journal)
   const letter = addLetter(cluster, actor, task, failure, resumed !== undefined)
   const pauses = (release.program.describe().pause_on_dead_letter ?? true) && !actor.attempts?.isAborted
   letter.fixedInputs = actor.attempts?.fixedInputs

@@ -5,8 +5,9 @@ import { readContent, writeContent } from '../bytes.js'
 import { CallFailed } from '../errors.js'
 import { compareKeys, decodeKey, encodeKey, splitKind, type Key } from '../keys.js'
 import { witnessTurn } from '../witness.js'
-import { Cluster, copyJson } from './cluster.js'
+import { Cluster } from './cluster.js'
 import { erasePerson } from './erasure.js'
+import { HandlerCache, copyJson } from './handler-cache.js'
 import type { Service } from './http.js'
 import { forgetLetter, retryLetter } from './letters.js'
 import { postOperatorCancel } from './mail.js'
@@ -60,10 +61,7 @@ export class World {
     return this.#exclusively(async (cluster) => {
       for (let until = cluster.now; until < Infinity; ) {
         await runUntil(cluster, until)
-        const failed = [...cluster.actors.values()].flatMap(({ attempts }) =>
-          attempts?.isOutage ? [] : (attempts ?? [])
-        )
-        until = Math.min(...failed.map((attempts) => attempts.next))
+        until = Math.min(...[...cluster.actors.values()].flatMap((actor) => actor.countedRetries))
       }
     })
   }
@@ -148,8 +146,9 @@ export class World {
   /** Runs every committed turn again. Each must give the same result, and use no clock or randomness but its context's. */
   async checkReplay(): Promise<void> {
     await this.settle()
-    for (const { program, request, result } of this.#cluster.committed) {
-      const again = copyJson(await witnessTurn(program, copyJson(request)))
+    const cache = new HandlerCache()
+    for (const { program, request, journal, result } of this.#cluster.committed) {
+      const again = await cache.run((each) => witnessTurn(program, each), request, journal)
       if (isDeepStrictEqual(again, result)) continue
       const why = again.trace || 'the program keeps state between turns, or uses a nondeterministic input'
       fail(
