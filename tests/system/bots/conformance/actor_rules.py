@@ -180,3 +180,9 @@ class ActorRules(Scenario):
         back = [["try", self.a, [], {"kind": "conformer/box"}], SAY]
         self.says(["call", self.a, [["call", self.b, back, {"kind": "partner/box"}], SAY]], SAY)
         self.gets(f"failed: This call would deadlock: box/{self.b} calls conformer/box/{self.a} calls box/{self.b}")
+
+    def test_a_text_of_twenty_digits_is_a_table_key(self):
+        first, second = "01234567890123456789", "11234567890123456789"
+        self.says(["put", second, "b"], ["put", first, "a"])
+        self.says(["find", first], SAY, ["list"], SAY, ["delete", first], ["find", first], SAY)
+        self.gets("a", f"{first}=a {second}=b ", "none")

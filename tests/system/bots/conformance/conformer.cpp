@@ -171,8 +171,9 @@ void take_step(context& c, const json& step, script& run) {
     });
   else if (verb == "fail")
     throw error{text};
-  else if (!use_messages(c, verb, text, step) && !use_table(c, verb, step, run.last) &&
-           !use_state(c, verb, text, run) && !use_inputs(c, verb, text, step, run) && !use_workflow(c, verb, step, run))
+  else if (!use_messages(c, verb, text, step) && !use_state(c, verb, text, run) &&
+           !use_inputs(c, verb, text, step, run) && !use_table(c, verb, step, run.last) &&
+           !use_workflow(c, verb, step, run))
     throw error{"unknown step " + verb};
 }
 
@@ -206,6 +207,8 @@ dialogue run_script(context& c, script run) {
         create_members(c, step[1], run);
         const auto index = co_await limited(c, c.first(run.members), step);
         run.last = std::to_string(index) + ":" + result_of_member(run, index);
+      } else if (verb == "tell_many") {
+        co_await tell_many(c, step);
       } else if (verb == "one") {
         create_members(c, step[1], run);
         co_await limited(c, run.members.at(0), step);
@@ -219,11 +222,6 @@ dialogue run_script(context& c, script run) {
       run.last = describe(why);
     }
   }
-}
-
-void run_without_waits(context& c, script run) {
-  for (auto step = run.next(); !step.is_null(); step = run.next())
-    take_step(c, step, run);
 }
 
 /// Returns the script that the message's file holds, or else a script that replies with a description of the message.
@@ -285,6 +283,12 @@ const registration registered{
     []() -> const program& { return conformer_release(std::string(1, release_marker[sizeof release_marker - 2])); }};
 
 } // namespace
+
+std::string conformer::run_without_waits(context& c, script run) {
+  for (auto step = run.next(); !step.is_null(); step = run.next())
+    take_step(c, step, run);
+  return run.last;
+}
 
 const program& conformer_release(const std::string& release) {
   static std::map<std::string, conformer_bot> all;

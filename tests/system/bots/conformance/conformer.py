@@ -55,6 +55,9 @@ class Script(WorkflowSteps):
             if verb in ("all", "first", "one"):
                 self.last = await self.wait(verb, *arguments)
                 continue
+            if wait := getattr(self, "await_" + verb, None):
+                self.last = await wait(*arguments) or self.last
+                continue
             if verb not in ("call", "try"):
                 self.take(verb, *arguments)
                 continue

@@ -79,7 +79,12 @@ Wait limited(context& c, Wait wait, const json& step) {
                                         : wait;
 }
 
+// conformer.cpp
+/// Returns `last`.
+std::string run_without_waits(context& c, script run);
+
 // conformer_workflow.cpp
+signet::bots::wait_group<void> tell_many(context& c, const json& step);
 std::string describe(const signet::bots::call_failed& failure);
 /// Sets the members and the calls of `run`.
 void create_members(context& c, const json& members, script& run);

@@ -1,6 +1,9 @@
 // The steps of the conformer that use the workflow API. conformer_workflow.py does the same in Python, and lists them.
 #include "conformer_script.hpp"
 
+#include <iostream>
+#include <thread>
+
 namespace conformer {
 namespace {
 
@@ -65,7 +68,42 @@ std::string query(context& c, const json& step) {
   }
 }
 
+std::string do_work(context& c, const std::string& release, const json& work, const std::stop_token& stop) {
+  if (work[0] == "decline")
+    throw call_failed{work[1], false};
+  if (work[0] == "crash")
+    std::_Exit(3);
+  if (work[0] != "block" && work[0] != "until_stopped")
+    return run_without_waits(c, {release, json::array({work}).dump()});
+  std::cerr << work.back().get<std::string>() + " runs\n";
+  while (work[0] == "block" || !stop.stop_requested())
+    std::this_thread::sleep_for(milliseconds{10});
+  std::cerr << work.back().get<std::string>() + " stopped\n";
+  return "";
+}
+
+call_answer<> step_of(context& c, const json& member, const script& run) {
+  const auto policy = options_of(member);
+  step_options options{.timeout = milliseconds{policy.value("timeout_ms", 600'000)}};
+  if (policy.contains("attempts"))
+    options.attempts = policy.value("attempts", 0U);
+  if (policy.contains("retry_ms"))
+    options.retry_for = milliseconds{policy.value("retry_ms", 0)};
+  const auto work = [&](const std::string& key, const std::stop_token& stop) {
+    return member[2][0] == "step_key" ? key : do_work(c, run.release, member[2], stop);
+  };
+  return c.run(member[1].get<std::string>(), work, options);
+}
+
 } // namespace
+
+wait_group<void> tell_many(context& c, const json& step) {
+  if (step[1] == "table")
+    return c.tell_many("box", c.table<Notes>("notes"), step[2].dump());
+  std::vector<typed_key> keys;
+  std::ranges::transform(step[1], std::back_inserter(keys), key_of);
+  return c.tell_many("box", keys, step[2].dump());
+}
 
 std::string describe(const call_failed& failure) {
   return std::string{failure.late ? "late: " : failure.cancelled ? "cancelled: " : "failed: "} + failure.what();
@@ -78,8 +116,10 @@ void create_members(context& c, const json& members, script& run) {
     if (member[0] == "sleep") {
       run.calls.emplace_back();
       run.members.push_back(c.sleep(milliseconds{member[1].get<std::int64_t>()}));
+    } else if (member[0] == "signal") {
+      run.members.push_back(*run.calls.emplace_back(c.signal(member[1].get<std::string>())));
     } else {
-      run.members.push_back(*run.calls.emplace_back(call_of(c, member)));
+      run.members.push_back(*run.calls.emplace_back(member[0] == "run" ? step_of(c, member, run) : call_of(c, member)));
     }
 }
 

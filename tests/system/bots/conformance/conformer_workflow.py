@@ -1,18 +1,26 @@
 """The steps of the conformer that use the workflow API. conformer.py describes scripts.
 
     all, first, one MEMBERS [OPTIONS]       waits for all members, for the first, or for the only one without a group. A member is
-                                            ["call", KEY, SCRIPT, OPTIONS?] or ["sleep", MS]. Options: timeout_ms, catch.
+                                            ["call", KEY, SCRIPT, OPTIONS?], ["sleep", MS], ["signal", TYPE] or
+                                            ["run", NAME, WORK, POLICY?]. Options: timeout_ms, catch.
                                             The result is "RESULT,RESULT", "INDEX:RESULT" or "RESULT"; that of a sleep is empty.
     outcomes                                for each call of the latest of these steps, its result or its failure, joined by commas
+    tell_many KEYS SCRIPT                   KEYS is a list, or "table" for the keys of the table
     cancel_work KEY [OPTIONS]               cancels what was sent to box/KEY. Options: kind
     every NAME MS SCRIPT, cron NAME RULE ZONE SCRIPT
     due, link                               the due time of the timer in ms, the link of the message in hexadecimal
     http_all, http_first REQUESTS           each is [NAME, METHOD, PATH, BODY]. The result is "STATUS BODY,STATUS BODY" or "INDEX:STATUS BODY".
     query KEY SCRIPT [OPTIONS]              asks box/KEY for the query "run", which runs a script without waits. Options: name, catch
 
+WORK is a step that does not wait, or one of these: ["step_key"] gives the idempotency key, ["decline", TEXT] fails finally, ["crash"] ends the
+process, ["block"] never returns, and ["until_stopped", TEXT] prints "TEXT runs" and later "TEXT stopped".
+
 A failure that is caught leaves "late: SENTENCE", "cancelled: SENTENCE" or "failed: SENTENCE".
 """
+import asyncio
 import json
+import os
+import threading
 
 import signet_bot
 
@@ -31,13 +39,21 @@ def outcome(call):
     raise signet_bot.Error("a call that has not succeeded has a result")
 
 
+async def until_stopped(text):
+    try:
+        print(text + " runs")
+        await asyncio.Event().wait()
+    finally:
+        print(text + " stopped")
+
+
 class WorkflowSteps:
     """A part of conformer.Script."""
 
     async def wait(self, how, members, options=None):
         c, options = self.c, options or {}
-        waits = [c.sleep(*rest) if verb == "sleep" else self.mail(c.call, *rest) for verb, *rest in members]
-        self.calls = [wait for wait, member in zip(waits, members) if member[0] == "call"]
+        waits = [self.member(*each) for each in members]
+        self.calls = [wait for wait, member in zip(waits, members) if member[0] != "sleep"]
         wait = waits[0] if how == "one" else c.all(waits) if how == "all" else c.first(waits)
         try:
             result = await (c.timeout(wait, options["timeout_ms"]) if "timeout_ms" in options else wait)
@@ -48,6 +64,39 @@ class WorkflowSteps:
         if how == "all":
             return ",".join(each or "" for each in result)
         return f"{result[0]}:{result[1] or ''}" if how == "first" else result or ""
+
+    def member(self, verb, *rest):
+        if verb == "run":
+            return self.c.run(rest[0], lambda key: self.work(key, *rest[1]), **dict(*rest[2:]))
+        return self.mail(self.c.call, *rest) if verb == "call" else getattr(self.c, verb)(*rest)
+
+    def work(self, key, verb, *rest):
+        if verb == "decline":
+            raise signet_bot.CallFailed(*rest)
+        own = {
+            "step_key": lambda: key,
+            "crash": lambda: os._exit(3),
+            "block": threading.Event().wait,
+            "until_stopped": until_stopped,
+        }
+        return own[verb](*rest) if verb in own else getattr(self, "do_" + verb)(*rest or [self.last])
+
+    async def await_tell_many(self, keys, script):
+        await self.c.tell_many("box", self.table if keys == "table" else keys, json.dumps(script))
+
+    def await_ask(self):
+        return self.c.ask("Text?")
+
+    async def await_ask_within(self, duration_ms):
+        try:
+            return await self.c.timeout(self.c.ask("Text?"), duration_ms)
+        except signet_bot.CallFailed as why:
+            return describe(why)
+
+    async def await_ask_typed(self):
+        answer = await self.c.ask("Length?", "Length", [{"name": "bytes", "kind": "number"}])
+        self.c.validate(answer["bytes"] > 0, "More than none.")
+        return str(answer["bytes"])
 
     def do_outcomes(self, _):
         return ",".join(map(outcome, self.calls))

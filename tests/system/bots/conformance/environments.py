@@ -184,7 +184,7 @@ class RealNode:
     def __init__(self, program, shop, enter):
         self.name, self.shop = "conformer", shop
         self.node = enter(self.start_node(enter))
-        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 3)
+        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 4)
         self.releases, self.identities, self.people = {}, {}, {}
         for release in "p21":
             deployed = self.order("bot", "deploy", self.copy_release(program, release))

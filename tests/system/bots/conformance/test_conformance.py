@@ -12,22 +12,27 @@ from ask_rules import AskRules
 from cancel_rules import CancelRules
 from checkpoint_rules import CheckpointClockRules, CheckpointRules
 from clock_rules import ClockRules
-from cpp_rules import CppRules, DialogueRules
+from cpp_rules import CppRules, VerificationRules
 from delivery_rules import DeliveryRules
 from effect_rules import EffectRules
 from environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
 from erasure_rules import ErasureRules
+from fan_out_rules import FanOutRules
 from mistake_rules import MistakeRules
 from node_rules import NodeRules
 from query_rules import QueryRules
 from release_rules import ReleaseRules
 from saga_rules import SagaRules
+from signal_rules import SignalRules
+from step_rules import StepClockRules, StepProcessRules, StepRules
 from turn_rules import TurnRules
 from typescript_environments import TypeScriptNode, TypeScriptWorld
 from wait_rules import WaitRules
 
 
-class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules):
+class WorkflowRules(
+    WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules, AskRules, StepRules, SignalRules, FanOutRules
+):
     pass
 
 
@@ -37,19 +42,19 @@ class Rules(
     pass
 
 
-class InPythonWorld(Rules, ClockRules, CheckpointClockRules, unittest.TestCase):
+class InPythonWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, unittest.TestCase):
     open_environment = PythonWorld
 
 
-class InCppWorld(Rules, ClockRules, CheckpointClockRules, CppRules, AskRules, unittest.TestCase):
+class InCppWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, CppRules, unittest.TestCase):
     open_environment = CppWorld
 
 
-class InTypeScriptWorld(Rules, ClockRules, CheckpointClockRules, DialogueRules, AskRules, unittest.TestCase):
+class InTypeScriptWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, VerificationRules, unittest.TestCase):
     open_environment = TypeScriptWorld
 
 
-class OnNode(SagaRules, NodeRules):
+class OnNode(SagaRules, NodeRules, StepProcessRules):
     node_class = RealNode
 
     @classmethod
@@ -66,7 +71,7 @@ class SampleOnNodeInCpp(OnNode, unittest.TestCase):
     shop = BUILD.parents[3] / "bots/bot_saga"
 
 
-class OnNodeInCpp(Rules, CppRules, AskRules, SampleOnNodeInCpp):
+class OnNodeInCpp(Rules, CppRules, SampleOnNodeInCpp):
     pass
 
 
@@ -82,7 +87,7 @@ class SampleOnNodeInTypeScript(OnNode, unittest.TestCase):
     shop = "examples/saga"
 
 
-class OnNodeInTypeScript(Rules, DialogueRules, AskRules, SampleOnNodeInTypeScript):
+class OnNodeInTypeScript(Rules, VerificationRules, SampleOnNodeInTypeScript):
     pass
 
 

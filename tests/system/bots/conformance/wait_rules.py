@@ -107,10 +107,11 @@ class WaitRules(Scenario):
         a, b, deadlock = f"box/{self.a}", f"box/{self.b}", "failed: This call would deadlock:"
         self.gets(f"{deadlock} {a} calls {a},fine,{deadlock} {b} calls {a} calls {b}")
 
-    def test_a_group_has_at_most_100_members_and_first_needs_one(self):
+    def test_all_has_at_most_10000_members_and_first_has_1_to_100(self):
         self.says(["all", [["sleep", 1]] * 100], SAY)
         self.gets("," * 99)
-        self.fails("100", ["all", [["sleep", 1]] * 101])
+        self.fails("10000", ["all", [["sleep", 1]] * 10_001])
+        self.fails("100", ["first", [["sleep", 1]] * 101])
         self.fails("at least one", ["first", []])
 
     def test_a_group_is_not_repeated_by_a_retry_and_a_member_that_is_given_up_fails_alone(self):
