@@ -208,6 +208,9 @@ class Tutorials(unittest.TestCase):
     def test_python_actor(self):
         self.reader("python-actor.md").follow()
 
+    def test_steps_guide(self):
+        Reader(self, TUTORIALS / "README.md", SOURCE / "docs/steps.md").follow(until="Steps")
+
     def test_workflow_guide(self):
         reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/workflows.md")
         reader.follow(until="Waits")
