@@ -65,7 +65,7 @@ public:
       if (turn.user == user_)
         take_checkpoints(turn);
       if (turn.user == user_ && turn.what != bot_turn::outcome::failed &&
-          !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.values,
+          !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.for_turns(),
                  entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_}))
         return false;
       first_part += turn.mail.size() + turn.rows.size();

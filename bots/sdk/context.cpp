@@ -185,11 +185,15 @@ void context::parts::note_outside_call(std::string_view name) {
 }
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {
-  const auto& all = parts_.course.now.config;
+  auto& course = parts_.course;
   if (!is_in_step())
-    parts_.course.has_read_settings = true;
-  if (const auto found = all.find(name); found != all.end())
-    return found->second;
+    course.has_read_settings = true;
+  const bool is_in_handler = !is_in_step() && !parts_.running_effect;
+  auto found = is_in_handler ? course.settings.read(course, name) : std::nullopt;
+  if (!is_in_handler || (!found && !usual))
+    found = find_setting(course.now, name);
+  if (found)
+    return *found;
   if (!usual)
     throw error{"a setting is missing: signet bot config " + parts_.declared.whole->manifest.name + " " + std::string{name} + "=VALUE"};
   return std::string{*usual};

@@ -1,6 +1,7 @@
 #pragma once
 // A turn from the inside: what the verbs of a context work on.
 
+#include "recorded_settings.hpp"
 #include "row_source.hpp"
 #include "signet/bot.hpp"
 #include "wait_state.hpp"
@@ -160,6 +161,7 @@ struct course {
   checkpoint_sink checkpoint;       ///< may be empty
   bool uses_journal = false;        ///< false: the past is kept in the state
   std::optional<state_value> known_state;  ///< as the steps before have left it; a journal does not record that again
+  recorded_settings settings;
   bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before
   std::size_t at = 0;               ///< of [0, past.size()]
   std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call

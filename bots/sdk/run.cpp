@@ -328,6 +328,8 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
     else
       keep_all(parts);
     parts.result.journal = journal_update_of(parts);
+    if (const auto& update = parts.result.journal; update && update->resumable && !update->continues)
+      parts.course.settings.record_new(parts.result.outside);
   } catch (...) {
     return failure(parts, describe_failure(std::current_exception()));
   }

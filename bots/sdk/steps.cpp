@@ -8,7 +8,7 @@ namespace signet::bots {
 namespace {
 
 constexpr const char* context_in_step_error =
-    "a step can use only the const functions of the context; read what it needs beforehand, and return a result";
+    "a step can use only the const functions of the context; return a result, or refuse with call_failed";
 
 enum class step_state : std::uint8_t { none, running, has_used_context };
 thread_local step_state step_of_thread = step_state::none;

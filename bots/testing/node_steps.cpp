@@ -89,7 +89,8 @@ void node::run_step(conversation& where) {
         {.at_ms = now_ms_, .order = attempt.order, .what = std::move(*outcome), .follows_retry = true});
   } else {
     attempt.at_ms = now_ms_ + wait_ms(attempt.step->failures);
-    where.step_error = "the step \"" + result.rule.outage + "\" is failing: " + result.error.value();
+    const auto& name = result.rule.outage;
+    where.step_error = (name.empty() ? "a step" : "the step \"" + name + "\"") + " is failing: " + result.error.value();
     schedule_attempt(suspended, std::move(attempt));
   }
   list(where);

@@ -9,6 +9,7 @@ namespace {
 constexpr std::size_t mib_per_step = 4;
 /// Half of the sandbox's limit for threads.
 constexpr std::size_t step_slots_max = 512;
+constexpr std::size_t isolated_hosts_max = 4;
 
 } // namespace
 
@@ -37,7 +38,8 @@ std::uint64_t step_hosts::choose(const step_pool& pool, std::uint64_t preferred)
   }
   if (usable != 0 || is_starting)
     return usable;
-  if (count >= (pool.number == step_pool::shared ? context_.rules.step_hosts_max : 1))
+  const std::size_t after_crash_max = pool.number == step_pool::isolated ? isolated_hosts_max : 1;
+  if (count >= (pool.number == step_pool::shared ? context_.rules.step_hosts_max : after_crash_max))
     return retired;
   start(pool);
   return 0;
@@ -52,10 +54,19 @@ void step_hosts::start(const step_pool& pool) {
   context_.orders.emplace_back(start_bot_host{.host = last_id_, .release = pool.release, .runs_steps = true});
 }
 
+void step_hosts::add_run(std::uint64_t id, std::uint64_t run) {
+  auto& where = hosts_.at(id);
+  where.runs.insert(run);
+  if (where.pool.number == step_pool::isolated) // what a step leaves running must not end the next one
+    where.is_outdated = true;
+}
+
 void step_hosts::end_run(std::uint64_t id, std::uint64_t run) {
   const auto found = hosts_.find(id);
   if (found == hosts_.end())
     return;
+  if (run == found->second.probe)
+    found->second.probe_deadline = never;
   found->second.runs.erase(run);
   found->second.stopping.erase(run);
   found->second.idle_since = context_.now.steady;
@@ -71,6 +82,28 @@ void step_hosts::stop_run(std::uint64_t id, std::uint64_t run) {
   order.request.id = run;
   order.request.stop = true;
   context_.orders.emplace_back(std::move(order));
+}
+
+/// The request names a handler that is not cached, to which a program replies at once.
+void step_hosts::probe(std::uint64_t id, std::uint64_t run) {
+  auto& where = hosts_.at(id);
+  if (where.probe_deadline != never)
+    return;
+  where.probe = run;
+  where.probe_deadline = context_.now.steady + 2 * context_.rules.step_stop_ms;
+  run_bot_step order{id, {}};
+  order.request.id = run;
+  order.request.contract = bots::contract_of_journals;
+  order.request.step = 0;
+  order.request.cache.emplace().from = 1;
+  context_.orders.emplace_back(std::move(order));
+}
+
+std::uint64_t step_hosts::find_blocked() const {
+  for (const auto& [id, each] : hosts_)
+    if (each.probe_deadline <= context_.now.steady)
+      return id;
+  return 0;
 }
 
 std::set<std::uint64_t> step_hosts::runs_of(std::uint64_t id) const {
@@ -90,12 +123,17 @@ void step_hosts::on(const bot_host_outdated& event) {
     found->second.is_outdated = true;
 }
 
+void step_hosts::on(const bot_host_starved& event) {
+  if (const auto found = hosts_.find(event.host); found != hosts_.end() && found->second.probe_deadline != never)
+    found->second.probe_deadline = found->second.probe_deadline + event.ms;
+}
+
 bool step_hosts::on(const bot_host_ended& event) {
   const auto found = hosts_.find(event.host);
   if (found == hosts_.end())
     return false;
   const auto& lost = found->second;
-  const bool has_one_cause = event.has_begun && lost.runs.size() == 1 && lost.stopping.empty();
+  const bool has_one_cause = event.has_begun && lost.pool.number == step_pool::isolated;
   auto& failed = failures_[lost.pool];
   failed.count = event.has_begun && !lost.runs.empty() ? 1 : failed.count + 1;
   failed.retry_at = context_.after(context_.rules.host_start, failed.count);
@@ -121,7 +159,7 @@ void step_hosts::step() {
 steady_ms step_hosts::next_step() const {
   auto at = never;
   for (const auto& [id, each] : hosts_)
-    at = std::min(at, ends_at(each));
+    at = std::min({at, ends_at(each), each.probe_deadline});
   for (const auto& [pool, failed] : failures_)
     if (failed.retry_at > context_.now.steady)
       at = std::min(at, failed.retry_at);

@@ -3,7 +3,7 @@
 // handler, and a faulty handler interrupts no step.
 //
 // A thread cannot be stopped from outside. If a step ignores the request to stop, its process takes no new steps, and
-// is ended when its other steps have finished.
+// is ended when its other steps have finished. A process that no longer answers requests is ended with its steps.
 
 #include "actors/bots/scheduler/handler_cache.hpp"
 
@@ -28,16 +28,21 @@ public:
   /// A ready host with a free slot, which is `preferred` if possible. 0: there is none yet, and one may have been
   /// started.
   std::uint64_t choose(const step_pool& pool, std::uint64_t preferred);
-  void add_run(std::uint64_t id, std::uint64_t run) { hosts_.at(id).runs.insert(run); }
+  void add_run(std::uint64_t id, std::uint64_t run);
   void end_run(std::uint64_t id, std::uint64_t run);
   /// Asks the program to stop it. It keeps its slot until it has ended.
   void stop_run(std::uint64_t id, std::uint64_t run);
+  /// Checks that the program still answers, with a request under the unused id `run`.
+  void probe(std::uint64_t id, std::uint64_t run);
+  /// A host that has not answered in time. 0: there is none.
+  std::uint64_t find_blocked() const;
   /// Without those that were asked to stop.
   std::set<std::uint64_t> runs_of(std::uint64_t id) const;
 
   void on(const bot_host_ready& event);
   void on(const bot_host_outdated& event);
-  /// Whether a single step was in the process, so that it has caused the end.
+  void on(const bot_host_starved& event);
+  /// Whether the process has only ever run one step, so that this step has caused the end.
   bool on(const bot_host_ended& event);
 
   /// Ends the hosts that are no longer needed.
@@ -53,6 +58,8 @@ private:
     bool is_ready = false, is_outdated = false;
     std::set<std::uint64_t> runs{};
     std::map<std::uint64_t, steady_ms> stopping{}; ///< with the times by which they must have ended
+    std::uint64_t probe = 0;
+    steady_ms probe_deadline = never;
 
     steady_ms retires_at() const;
   };

@@ -9,6 +9,8 @@ namespace {
 /// After so many lost processes a step runs alone.
 constexpr std::uint8_t step_crashes_max = 3;
 constexpr std::size_t step_name_bytes_shown = 64;
+/// An outage must not cost one replay for each member of a large group.
+constexpr std::size_t replayed_failures_max = 100;
 
 /// Whether a turn without a handler can be written now.
 bool is_between_turns(const loaded_conversation& where) { return !where.state.is_running() && !where.is_bound(); }
@@ -29,6 +31,10 @@ void step_runner::step() {
     finish(overdue, failed_attempt("it took longer than " +
                                    std::to_string(overdue->second.stored.progress.wanted.timeout_ms) + " ms"));
   }
+  while (const auto host = hosts_.find_blocked()) {
+    bot_host_ended blocked{host, "a step blocks its event loop"};
+    on(blocked);
+  }
   to_review_.merge(queue_.steps().take_changed());
   for (const auto& user : std::exchange(to_review_, {}))
     review(user);
@@ -44,6 +50,8 @@ steady_ms step_runner::next_step() const {
 void step_runner::look_again() {
   cache_.clear();
   queued_.clear(); // an operator may have moved them to another release
+  for (const auto& [user, each] : failing_)
+    to_review_.insert(user);
   for (auto& [key, each] : attempts_) {
     to_review_.insert(key.first);
     if (each.state == attempt::phase::queued)
@@ -56,6 +64,7 @@ void step_runner::stop_all() {
   runs_.clear();
   deadlines_.clear();
   attempts_.clear();
+  failing_.clear();
   to_review_.clear();
   look_again();
 }
@@ -63,12 +72,17 @@ void step_runner::stop_all() {
 void step_runner::show(bot_picture& out) const {
   out.running += runs_.size();
   out.is_idle = out.is_idle && runs_.empty();
+  for (const auto& [user, each] : failing_)
+    if (out.outages.size() < reported_outages_max || out.outages.contains(each.name))
+      ++out.outages[each.name];
 }
 
 void step_runner::review(const permalink& user) {
   auto& where = queue_.find_or_load(user);
   review_attempts(user, where);
   review_timers(user, where);
+  if (const auto found = failing_.find(user); found != failing_.end() && !awaits_step(where, found->second.step))
+    failing_.erase(found);
   if (!where.party.work.suspended)
     cache_.erase(user);
   queue_.update(user);
@@ -77,9 +91,10 @@ void step_runner::review(const permalink& user) {
 void step_runner::review_attempts(const permalink& user, loaded_conversation& where) {
   for (auto next = attempts_.lower_bound({user, {}}); next != attempts_.end() && next->first.first == user;) {
     const auto at = next++;
-    if (!awaits_step(where, at->second.step))
+    const bool has_ended = at->second.state == attempt::phase::ended;
+    if (!has_ended && !awaits_step(where, at->second.step))
       interrupt(at);
-    else if (at->second.state == attempt::phase::ended && is_between_turns(where))
+    else if (has_ended && is_between_turns(where)) // also for a dead letter, whose retry needs the result
       record(at->first, at->second, where);
     else
       continue;
@@ -126,10 +141,11 @@ std::optional<stored_attempt> step_runner::read_attempt(const attempt_key& key, 
   return decode_attempt(step_of_timer(key.second), std::get<bots::timer_fired>(content.what).payload);
 }
 
-/// A turn that has acted or failed may already have left the wait.
+/// A turn that has acted or failed may already have left the wait. Outcomes precede an overdue deadline, so new
+/// attempts could delay it without end.
 bool step_runner::may_start(const loaded_conversation& where, const step_id& step) const {
   return !is_draining_ && !context_.standing.row.paused && where.takes_answers(context_) && !where.is_bound() &&
-         awaits_step(where, step);
+         awaits_step(where, step) && context_.now.wall < where.party.calling_until;
 }
 
 step_pool step_runner::pool_for(const loaded_conversation& where, std::uint8_t crashes) const {
@@ -223,15 +239,17 @@ void step_runner::interrupt(attempt_map::iterator at) {
     return;
   end_run(at->second.run);
   cache_.erase(at->first.first);
-  if (at->second.state == attempt::phase::running)
+  if (at->second.state == attempt::phase::running) {
     hosts_.stop_run(at->second.host, at->second.run);
+    hosts_.probe(at->second.host, queue_.next_id());
+  }
 }
 
 void step_runner::finish(attempt_map::iterator at, bots::turn_result result) {
   if (result.error) {
     result.error = clean(*result.error, bot_error_bytes_max);
-    if (result.rule.attempts == 1) // it may have changed the context
-      cache_.erase(at->first.first);
+    if (result.rule.attempts == 1 || at->second.step.index < replayed_failures_max)
+      cache_.erase(at->first.first); // it may have changed the context or the variables of its handler
   }
   at->second.state = attempt::phase::ended;
   at->second.result = std::make_unique<bots::turn_result>(std::move(result));
@@ -260,7 +278,12 @@ void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversa
   const auto outcome = bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now);
   if (outcome) {
     record_step_outcome(*outcome, ended.about, turn);
+    if (const auto found = failing_.find(key.first);
+        found != failing_.end() && found->second.step.index == ended.step.index)
+      failing_.erase(found);
   } else {
+    const auto name = clean(ended.result->rule.outage, step_name_bytes_shown);
+    failing_[key.first] = {ended.step, name.empty() ? "step" : name};
     const auto backoff_ms = value(context_.after(context_.rules.retry, progress.failures)) - value(context_.now.steady);
     turn.timers.push_back(attempt_timer(ended.step, ended.stored, wall_ms{value(turn.now) + backoff_ms}));
   }
@@ -274,6 +297,9 @@ void step_runner::report_failure(const attempt& ended, const std::string& actor,
   const auto name = clean(result.rule.outage, step_name_bytes_shown);
   auto sentence = (name.empty() ? "a step" : "the step \"" + name + "\"") +
                   (is_final ? " is given up: " : " will be retried: ") + *result.error;
+  if (name.empty() && result.error->starts_with("this version of the bot cannot resume"))
+    sentence += "; unless it was moved to another release, the handler is not deterministic, so take times and random "
+                "values from c or from a step";
   ++context_.counts.failures;
   context_.counts.last_failure = sentence;
   context_.record_other_cause("a step failed");
@@ -326,11 +352,10 @@ void step_runner::on(bot_host_ended& event) {
     const auto at = end_run(run);
     auto& crashes = at->second.stored.crashes;
     if (has_one_cause) {
-      crashes = step_crashes_max;
       finish(at, failed_attempt(event.why));
     } else {
       if (event.has_begun && crashes < step_crashes_max)
-        ++crashes;
+        crashes = lost.size() == 1 ? step_crashes_max : static_cast<std::uint8_t>(crashes + 1);
       restart(at);
     }
   }
@@ -338,6 +363,7 @@ void step_runner::on(bot_host_ended& event) {
 
 /// The start of a process counts against no step.
 void step_runner::on(bot_host_starved& event) {
+  hosts_.on(event);
   if (!event.is_starting)
     return;
   for (const auto run : hosts_.runs_of(event.host)) {

@@ -4,9 +4,8 @@
 // Invariants:
 //  1. An attempt starts only when its timer is durable, and while its handler waits for it.
 //  2. One turn consumes that timer and records the outcome, so a step that has an outcome never runs again.
-//  3. An attempt counts as failed only through its own fault. If several steps shared a process that has ended, they
-//  start
-//     again in smaller pools, and finally alone.
+//  3. An attempt counts as failed only through its own fault. The steps of a process that has ended start again in
+//     smaller pools, and finally alone.
 
 #include "actors/bots/dispatch/step_hosts.hpp"
 #include "actors/bots/scheduler/conversation_queue.hpp"
@@ -40,6 +39,10 @@ private:
     steady_ms deadline{};
     bool is_from_cache = false, has_timed_out = false;
     std::unique_ptr<bots::turn_result> result{};
+  };
+  struct failing_step {
+    step_id step;
+    std::string name;
   };
   using attempt_map = std::map<attempt_key, attempt>;
 
@@ -76,6 +79,7 @@ private:
   std::map<step_pool, std::deque<attempt_key>> queued_;     // may name attempts that were removed since
   std::map<std::uint64_t, attempt_map::iterator> runs_;     // of programs and of the file service
   std::set<std::pair<steady_ms, std::uint64_t>> deadlines_; // of those runs
+  std::map<permalink, failing_step> failing_;               // the newest of each conversation, for the status
   std::set<permalink> to_review_;
   bool is_draining_ = false;
 };

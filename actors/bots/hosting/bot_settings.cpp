@@ -1,5 +1,7 @@
 #include "actors/bots/hosting/bot_settings.hpp"
 
+#include "recorded_settings.hpp"
+
 #include <sstream>
 
 namespace signet {
@@ -25,6 +27,10 @@ void hide_all(const auto& secrets, std::string& text) {
 void bot_settings::take(const std::vector<bot_setting>& changes, const data_key* key) {
   for (const auto& each : changes) {
     const bool is_secret = each.what == bot_setting::kind::secret;
+    if (is_secret)
+      secret_names_.insert(each.name);
+    else
+      secret_names_.erase(each.name);
     if (each.what == bot_setting::kind::none) {
       values.erase(each.name);
     } else if (each.name.starts_with(host_grant)) {
@@ -42,6 +48,14 @@ void bot_settings::take(const std::vector<bot_setting>& changes, const data_key*
         add_if_distinctive(line, hidden_lines_);
     }
   }
+}
+
+bots::text_map bot_settings::for_turns() const {
+  auto out = values;
+  for (const auto& name : secret_names_)
+    if (values.contains(name))
+      out[std::string{bots::secret_names_setting}] += name + " ";
+  return out;
 }
 
 void bot_settings::hide_secrets(std::string& text) const { hide_all(hidden_, text); }

@@ -22,6 +22,8 @@ public:
   void hide_secrets(std::string& text) const;
   /// For what a program says. Its log comes line by line, so the longer lines of a secret are replaced, too.
   void hide_parts_of_secrets(std::string& text) const;
+  /// With the names of the secrets, which a program must keep out of its journal.
+  bots::text_map for_turns() const;
 
   bots::text_map values;
   http_grants grants;
@@ -29,6 +31,7 @@ public:
 private:
   /// Also replaced ones, which turns and requests at work still know. One that begins with another comes before it.
   std::set<std::string, std::greater<>> hidden_, hidden_lines_;
+  std::set<std::string> secret_names_;
 };
 
 } // namespace signet

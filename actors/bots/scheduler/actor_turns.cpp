@@ -335,6 +335,7 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
   const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
   if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
     return out;
+  out.calling_until = due->due;
   // A program may give a timer of its own the name of the legacy deadline.
   if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
       timer == deadline_timer || bots::names_callee(callee))

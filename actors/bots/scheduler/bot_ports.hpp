@@ -34,6 +34,7 @@ struct bot_party {
   std::optional<std::string> calling;  ///< payload of the timer for the deadline: whom it waits for, one on each line
   bool answered = false;               ///< an answer waits for it
   storage::open_work work{};
+  wall_ms calling_until{};             ///< when that timer is due
   /// The name of that timer.
   std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : legacy_deadline_timer; }
 };

@@ -84,6 +84,8 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
   for (const auto& timer : turn.timers) {
     if (timer.name != deadline_timer && timer.name != legacy_deadline_timer)
       continue;
+    if (timer.name == deadline_timer)
+      party.calling_until = timer.due;
     if (value(timer.due) == 0)
       party.calling.reset();
     else if (timer.name == deadline_timer || storage::makes_call(turn))

@@ -19,7 +19,7 @@ def send_mail(server: str, address: str, text: str, key: str) -> None:
 @bot.on("text")
 async def send_digest(c: Context) -> None:
     c.validate(c.user == c.config("editor"), "Only the editor can send the digest.")
-    addresses, sent = await c.run("read the list", lambda key: c.config("list").split()), 0
+    addresses, sent = c.config("list").split(), 0
     for address in addresses:
         try:
             await c.run("mail", lambda key: send_mail(c.config("smtp"), address, c.text, key), attempts=3)

@@ -217,6 +217,7 @@ class Bot(Kind):
         if not (invocation := self._find_invocation(kind, past, request)):
             return {"needs_journal": True}
         c, rule = invocation.c, invocation.rule
+        c._settings.load((*past, request))
         try:
             invocation.play(past if c.failure is None else [])
             out = invocation.result()

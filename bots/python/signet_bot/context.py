@@ -10,7 +10,8 @@ from .journal import find_past
 from .members import Member, StepFunction
 from .messages import Messages
 from .protocol import CALL_TIMER, HOUR_MS, Json, write_bytes
-from .steps import bind_variables, check_takes_key, make_policy
+from .step_closures import bind_variables, check_takes_key
+from .steps import make_policy
 from .suspension import Suspension
 from .tables import Table, encode_key
 from .values import check_value

@@ -52,6 +52,7 @@ class Invocation:
     def find_step(self, past: list[Json], index: int) -> StepFunction:
         """Replays more turns, and returns a member of the wait in which they end."""
         if past:
+            self.c._settings.load(past)
             with watch_unawaited():
                 self._run(past)
             self._check_step(past[-1])
@@ -148,7 +149,7 @@ class Invocation:
             raise Error(f"{frame.f_code.co_filename}:{frame.f_lineno}: {NO_ASYNCIO}")
         if not waits and (c._suspension or c._unawaited):
             place = next((f"{each}: " for each in c._unawaited.values()), "")
-            advice = "await every c.call(), c.sleep(), c.all(), c.first() and c.timeout()"
+            advice = "await every c.run(), c.signal(), c.call(), c.sleep(), c.all(), c.first() and c.timeout()"
             raise Error(f"{place}a wait was never awaited; {advice}, or use c.tell() if no answer is needed")
 
     def undo(self) -> None:
@@ -247,6 +248,8 @@ class Invocation:
             "journal": self._journal_update(),
         }
         out = {name: value for name, value in out.items() if value}
+        if suspension and c._is_resumable and c.failure is None:
+            c._outside += c._settings.take_new()
         state = json.dumps(join_state(c.state, self._turns_in_state()))
         return out if state == json.dumps(c.request.get("state")) else {"state": json.loads(state), **out}
 

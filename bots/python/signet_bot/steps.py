@@ -5,11 +5,12 @@ import collections.abc
 import contextlib
 import functools
 import json
+import os
+import sys
 import threading
-import types
 from typing import TYPE_CHECKING, Any, Awaitable, Callable
 
-from .errors import CallFailed, Error, Lacking, Refused, describe, frame_of_caller, place_of_caller
+from .errors import CallFailed, Error, Lacking, Refused, describe
 from .members import StepFunction
 from .protocol import HOUR_MS, STEP_SENDER, Json, read_bytes, write_bytes
 from .values import check_value
@@ -20,10 +21,8 @@ if TYPE_CHECKING:
     from .invocation import Invocation
 
 RESULT_BYTES_MAX = 64 * 1024
-CONTEXT_IN_STEP = (
-    "a step cannot change the context, read tables or wait; read what it needs beforehand, and return a result"
-)
-HAS_STAR_ARGUMENTS = 0x04  # inspect.CO_VARARGS, without the cost of that import
+CONTEXT_IN_STEP = "a step cannot change the context, read tables or wait; return a result, or refuse with CallFailed"
+BLOCKED_LOOP_S = 10
 _starting_loop = threading.Lock()
 
 
@@ -34,45 +33,6 @@ def make_policy(timeout_ms: int, attempts: int | None, retry_ms: int | None) -> 
     if not all(isinstance(each, int) and each >= 1 for each in limits.values()):
         raise Error("the attempts and the retry time of a step must be at least 1")
     return {"timeout_ms": timeout_ms, **limits}
-
-
-def check_takes_key(function: Callable[..., Any]) -> None:
-    """The TypeError of this common mistake would otherwise be retried for hours."""
-    if isinstance(function, types.FunctionType) and not function.__code__.co_flags & HAS_STAR_ARGUMENTS:
-        count = function.__code__.co_argcount
-        if count == 0 or count - len(function.__defaults__ or ()) > 1:
-            raise Error(f"{place_of_caller()}: the function of a step takes one argument, its idempotency key")
-
-
-def bind_variables(function: Callable[[str], Any]) -> Callable[[str], Any]:
-    """Gives a closure the values that the handler's variables have now. Otherwise all steps from one loop would see its last value."""
-    if not isinstance(function, types.FunctionType) or not function.__closure__:
-        return function
-    names = _variables_of_handler()
-    cells = tuple(
-        _copy_cell(cell) if name in names else cell
-        for name, cell in zip(function.__code__.co_freevars, function.__closure__)
-    )
-    bound = types.FunctionType(function.__code__, function.__globals__, None, function.__defaults__, cells)
-    bound.__kwdefaults__ = function.__kwdefaults__
-    return bound
-
-
-def _variables_of_handler() -> set[str]:
-    """Those that closures can capture, in the frames between c.run and the part of the SDK that runs the handler."""
-    names: set[str] = set()
-    frame: types.FrameType | None = frame_of_caller()
-    while frame and frame.f_globals.get("__package__") != __package__:
-        names.update(frame.f_code.co_cellvars)
-        frame = frame.f_back
-    return names
-
-
-def _copy_cell(cell: types.CellType) -> types.CellType:
-    try:
-        return types.CellType(cell.cell_contents)
-    except ValueError:  # the variable has no value yet
-        return cell
 
 
 @functools.cache
@@ -89,6 +49,15 @@ def _shared_loop() -> asyncio.AbstractEventLoop:
 
     threading.Thread(target=run, daemon=True).start()
     return loop
+
+
+def _exit_if_loop_is_blocked() -> None:
+    """The node then starts the other steps again in another process."""
+    has_run = threading.Event()
+    _shared_loop().call_soon_threadsafe(has_run.set)
+    if not has_run.wait(BLOCKED_LOOP_S):
+        print("an async step blocks the event loop; declare blocking functions with def", file=sys.stderr, flush=True)
+        os._exit(1)
 
 
 def _encode(result: Any) -> Json:
@@ -110,6 +79,7 @@ class Attempt:
         self._invocation, self._step = invocation, step
         self._task: Any = None
         self._is_stopped = False
+        self._should_wake = threading.Event()
 
     def run(self) -> Json:
         """Blocks until the function has ended."""
@@ -141,6 +111,7 @@ class Attempt:
         self._is_stopped = True
         if self._task:
             self._task.get_loop().call_soon_threadsafe(self._task.cancel)
+        self._should_wake.set()
 
     def _call(self) -> Any:
         result = self._step.function(self._step.key)
@@ -150,7 +121,15 @@ class Attempt:
 
         with _starting_loop:
             loop = _shared_loop()
-        return asyncio.run_coroutine_threadsafe(self._await(result), loop).result()
+        future = asyncio.run_coroutine_threadsafe(self._await(result), loop)
+        future.add_done_callback(lambda _: self._should_wake.set())
+        self._should_wake.wait()
+        if self._is_stopped:
+            _exit_if_loop_is_blocked()
+        try:
+            return future.result()
+        except Exception as why:  # a TaskGroup raises a group of exceptions
+            raise next((each for each in getattr(why, "exceptions", ()) if isinstance(each, CallFailed)), why)
 
     async def _await(self, awaitable: Awaitable[Any]) -> Any:
         import asyncio

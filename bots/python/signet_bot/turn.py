@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 from .errors import Error, Lacking, Refused
 from .journal import split_state
 from .protocol import CONTRACT_OF_JOURNALS, Json, read_bytes
+from .recorded_settings import RecordedSettings
 from .row_socket import row_socket
 from .tables import Table, decode_key
 
@@ -19,6 +20,7 @@ class Turn:
         self._answered: Json | None = None  # the turn that has answered the call
         self._known_state: str | None = None  # as JSON: how the step before has left it
         self._has_read_settings = False
+        self._settings = RecordedSettings()
         self.message: Any = request.get("message")
         self.timer: Any = request.get("timer")
         self.mail: Any = request.get("mail")
@@ -100,9 +102,13 @@ class Turn:
     def config(self, name: str, usual: Any = None) -> Any:
         """What `signet bot config` has set."""
         self._has_read_settings = True
-        if name not in self._now.get("config", {}) and usual is None:
+        config = self._now.get("config", {})
+        value = config.get(name) if self._is_in_effect else self._settings.read(config, name)
+        if value is not None or usual is not None:
+            return usual if value is None else value
+        if name not in config:
             raise Error(f"a setting is missing: signet bot config {self._name} {name}=VALUE")
-        return self._now.get("config", {}).get(name, usual)
+        return config[name]
 
     def refuse(self, sentence: str) -> NoReturn:
         """Ends the handler. Nothing that it did in this turn counts, and the sender is told. This is not a failure."""

@@ -42,7 +42,7 @@ class Wait:
 
     def _use(self) -> None:
         if self not in self._c._unawaited:
-            raise Error("a call, a sleep or a group is awaited at most once")
+            raise Error("a step, a signal, a call, a sleep or a group is awaited at most once")
         del self._c._unawaited[self]
 
     def _suspension(self) -> Suspension:

@@ -40,7 +40,8 @@ class Steps(Programs):
             task.due_ms = self.now_ms + backoff_ms(step.failures)
             step.failures += 1
             rule = result.get("rule", {})
-            step.error = f'the step "{rule.get("outage", "")}" is failing: {result["error"]}\n{result.get("trace", "")}'
+            subject = f'the step "{rule["outage"]}"' if rule.get("outage") else "a step"
+            step.error = f'{subject} is failing: {result["error"]}\n{result.get("trace", "")}'
             if rule.get("attempts") != 1 and _has_attempts_left(step, self.now_ms):
                 return
         suspended.attempts.remove(task)

@@ -9,6 +9,7 @@ import type { MailOptions, MessageOptions } from './messages.js'
 import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
+import { findSetting } from './recorded-settings.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { checkSchedule } from './schedule.js'
 import { makePolicy, type StepOptions } from './step-function.js'
@@ -140,8 +141,7 @@ export class Context<State = unknown> {
   /** Returns a value that `signet bot config` has set. Without a fallback, a missing setting fails the turn. */
   config(name: string, fallback?: string): string {
     const { now, botName } = this.#execution
-    this.#execution.hasReadSettings = true
-    const value = now.config && Object.hasOwn(now.config, name) ? now.config[name] : fallback
+    const value = this.#execution.readSetting(name) ?? fallback ?? findSetting(now, name)
     if (value === undefined) throw new BotError(`a setting is missing: signet bot config ${botName} ${name}=VALUE`)
     return value
   }

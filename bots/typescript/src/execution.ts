@@ -11,6 +11,7 @@ import { BotError, CallFailed, describeError } from './errors.js'
 import { Group, type Plan } from './group.js'
 import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
 import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
+import { findSetting, RecordedSettings } from './recorded-settings.js'
 import { readRows } from './row-socket.js'
 import { CONTEXT_IN_STEP, type StepFunction } from './step-function.js'
 import { Changes, Step } from './step.js'
@@ -68,6 +69,7 @@ export class Execution {
   #isClosed = false
   #isWaiting = false
   #queue?: Promise<void>
+  readonly #settings = new RecordedSettings()
   readonly #effects: Promise<unknown>[] = []
 
   constructor(
@@ -81,6 +83,7 @@ export class Execution {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
     this.#checkpoints = new Checkpoints(now)
+    this.#settings.load(requests)
     this.#past = isGivenUp ? [] : past
     this.cause = (isGivenUp ? requests.filter((each) => each.message).at(-1) : undefined) ?? requests[0] ?? now
     this.step = new Step(this.replayed?.request ?? now)
@@ -112,6 +115,11 @@ export class Execution {
     return running?.execution === this ? running.scope : undefined
   }
 
+  readSetting(name: string): string | undefined {
+    this.hasReadSettings = true
+    return this.#effectScope ? findSetting(this.now, name) : this.#settings.read(this.now, name)
+  }
+
   checkUsable(): void {
     if (this.#isClosed) throw new BotError('the turn has ended; await everything that uses the context')
     if (this.#effectScope && this.now.step !== undefined) {
@@ -130,6 +138,7 @@ export class Execution {
     if (now.step !== undefined && past.length === 0) return this.#outcome as Outcome
     this.now = now
     this.#past = past
+    this.#settings.load([...past.map((turn) => turn.request), now])
     this.#position = -1
     this.#checkpoints = new Checkpoints(now)
     this.#outcome = undefined
@@ -306,6 +315,7 @@ export class Execution {
   }
 
   #suspend(plan: Plan, journal: Suspension): Promise<void> {
+    if (this.isResumable && !journal.continues) this.step.outside.push(...this.#settings.takeNew())
     this.#record({ kind: 'suspended', journal: this.isResumable ? { ...journal, resumable: true } : journal })
     return new Promise((resume) => (this.#suspended = { plan, resume }))
   }

@@ -72,7 +72,9 @@ function concludeDeadLetter(execution: Execution, outcome: Outcome, rule: Failur
 
 function finish(execution: Execution): void {
   if (execution.unawaited.size > 0)
-    throw new BotError('a wait was never awaited; await every call and sleep, or use c.tell for what needs no answer')
+    throw new BotError(
+      'a wait was never awaited; await every step, signal, call and sleep, or use c.tell for what needs no answer'
+    )
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'answer', { text: '' })
 }
 

@@ -27,7 +27,7 @@ export interface StepFunction {
 const TIMEOUT_MAX = 86_400_000
 const RESULT_BYTES_MAX = 64 * 1024
 export const CONTEXT_IN_STEP =
-  'a step cannot change the context, read tables or wait; read what it needs beforehand, and return a result'
+  'a step cannot change the context, read tables or wait; return a result, or refuse with CallFailed'
 
 export function makePolicy(options: StepOptions): StepPolicy {
   checkOptions(options, ['timeout', 'attempts', 'retryFor'], 'c.run')

@@ -167,6 +167,7 @@ function work(script: Script, [verb, ...values]: Step, key: string, signal: Abor
     decline: (text: string) => Promise.reject(new CallFailed(text)),
     crash: () => process.exit(3),
     block: () => new Promise(() => {}),
+    block_loop: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0),
     until_stopped: async (text: string) => {
       console.log(`${text} runs`)
       if (!signal.aborted) await once(signal, 'abort')

@@ -62,8 +62,31 @@ class Steps(unittest.TestCase):
 
         start(handler)[1].got("abc")
 
+    def test_a_local_function_that_a_step_calls_has_that_value_too(self):
+        async def handler(c):
+            def repeat(times):
+                return each + repeat(times - 1) if times else ""
+
+            steps = []
+            for each in "abc":
+                steps.append(c.run(each, lambda key: repeat(2)))
+            c.reply("".join(await c.all(steps)))
+
+        start(handler)[1].got("aabbcc")
+
+    def test_a_refusal_within_a_task_group_is_final(self):
+        async def decline():
+            raise signet_bot.CallFailed("No.")
+
+        async def work(key):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(decline())
+
+        self.assertEqual(outcome(work), "No.")
+
     def test_a_function_without_a_key_is_refused_at_its_line(self):
         self.assertRegex(outcome(lambda: 1), r"steps.py:\d+: the function of a step takes one argument")
+        self.assertIn("takes one argument", outcome(lambda item=1: item))
         self.assertIn("takes a name and a function", outcome("a result"))
 
     def test_a_failed_expectation_names_the_failing_step(self):

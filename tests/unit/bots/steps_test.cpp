@@ -16,7 +16,7 @@ bots::dialogue run_groups(bots::context& c) {
       for (const char name : word)
         steps.push_back(c.run({&name, 1}, [name](const std::string&) { return std::string(1, name); },
                               {.timeout = 1h, .attempts = 3}));
-      co_await c.all(steps);
+      co_await c.timeout(c.all(steps), 2h);
       c.reply(word);
     }
   } catch (const bots::call_failed& failure) {
@@ -68,6 +68,12 @@ struct step_stage : sdk_stage {
     }
     replayed += order.request.journal.size();
     auto result = step_handlers[order.host].run(stepping_program(), bots::read_request(to_line(order.request)), {});
+    if (order.request.cache.value().key == 0) { // a probe
+      BOOST_REQUIRE(result.needs_journal);
+      if (!is_blocked)
+        feed(bot_turn_ended{order.host, std::move(result)});
+      return;
+    }
     BOOST_REQUIRE_EQUAL(result.mail.size(), 1U);
     started += result.rule.outage;
     attempts.emplace(started.back(), bot_turn_ended{order.host, std::move(result)});
@@ -91,7 +97,7 @@ struct step_stage : sdk_stage {
   std::multimap<char, bot_turn_ended> attempts;
   std::string started;
   std::size_t stopped = 0, replayed = 0;
-  bool is_broken = false;
+  bool is_broken = false, is_blocked = false;
 };
 
 } // namespace
@@ -146,6 +152,18 @@ BOOST_AUTO_TEST_CASE(a_pause_records_the_steps_that_end_and_starts_no_attempt) {
   BOOST_TEST(texts(0) == lines{"ab"});
 }
 
+BOOST_AUTO_TEST_CASE(no_attempt_starts_after_the_timeout_of_its_wait) {
+  says(0, "ab");
+  order(command::pause);
+  finish('a');
+  finish('b', "away");
+  advance(10'000'000);
+  order(command::resume);
+  BOOST_TEST(running() == "");
+  BOOST_TEST(started == "ab");
+  BOOST_TEST(texts(0) == lines{"There was no answer in time."});
+}
+
 BOOST_AUTO_TEST_CASE(a_full_disk_delays_the_next_step_and_repeats_none) {
   says(0, "a b");
   running();
@@ -162,6 +180,7 @@ BOOST_AUTO_TEST_CASE(failed_attempts_are_counted_across_restarts) {
   says(0, "a");
   for (int attempt = 0; attempt < 3; ++attempt) {
     finish('a', "away");
+    BOOST_TEST(core->picture().outages.contains("a") == (attempt < 2));
     restart();
     advance(60'000);
   }
@@ -188,7 +207,8 @@ BOOST_AUTO_TEST_CASE(the_process_of_a_step_that_does_not_stop_ends_after_its_oth
   BOOST_TEST(running() == "ab");
   const auto host = attempts.begin()->second.host;
   order(command::cancel, 0, people[0].id());
-  advance(6'000);
+  running();
+  advance(60'000);
   says(2, "c");
   BOOST_TEST(running() == "bc");
   BOOST_TEST(attempts.find('c')->second.host != host);
@@ -196,6 +216,28 @@ BOOST_AUTO_TEST_CASE(the_process_of_a_step_that_does_not_stop_ends_after_its_oth
   BOOST_TEST(!hosts.contains(host));
   finish('c');
   BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(the_steps_of_a_blocked_process_start_again_and_lose_no_attempt) {
+  says(0, "a");
+  says(1, "b");
+  is_blocked = true;
+  order(command::cancel, 0, people[0].id());
+  running();
+  advance(11'000);
+  finish('b');
+  BOOST_TEST(started == "abb");
+  BOOST_TEST(texts(1) == lines{"b"});
+}
+
+BOOST_AUTO_TEST_CASE(only_the_crash_of_its_own_process_counts_against_a_step) {
+  says(0, "a");
+  while (running() == "a") {
+    feed(bot_host_ended{attempts.begin()->second.host, "it died"});
+    advance(60'000);
+  }
+  BOOST_TEST(started == "aaaa");
+  BOOST_TEST(texts(0) == lines{"The step \"a\" failed: it died"});
 }
 
 BOOST_AUTO_TEST_CASE(steps_beyond_the_capacity_of_all_processes_wait) {

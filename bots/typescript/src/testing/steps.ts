@@ -23,7 +23,8 @@ export async function runNextStep(cluster: Cluster, actor: Actor, suspended: Inv
   if (cluster.seed && cluster.random() < CRASH_RATE) return
   if (error !== undefined) {
     step.firstFailure ??= cluster.now
-    step.error = `the step "${rule?.outage ?? ''}" is failing: ${error}\n${trace}`
+    const subject = rule?.outage ? `the step "${rule.outage}"` : 'a step'
+    step.error = `${subject} is failing: ${error}\n${trace}`
     task.due = cluster.now + backoff(step.failures++)
     if (rule?.attempts !== 1 && hasAttemptsLeft(step, cluster.now)) return
   }

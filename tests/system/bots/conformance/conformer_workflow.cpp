@@ -73,7 +73,7 @@ std::string do_work(context& c, const std::string& release, const json& work, co
     throw call_failed{work[1], false};
   if (work[0] == "crash")
     std::_Exit(3);
-  if (work[0] != "block" && work[0] != "until_stopped")
+  if (work[0] != "block" && work[0] != "block_loop" && work[0] != "until_stopped")
     return run_without_waits(c, {release, json::array({work}).dump()});
   std::cerr << work.back().get<std::string>() + " runs\n";
   while (work[0] == "block" || !stop.stop_requested())

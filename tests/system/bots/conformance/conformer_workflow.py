@@ -13,7 +13,7 @@
     query KEY SCRIPT [OPTIONS]              asks box/KEY for the query "run", which runs a script without waits. Options: name, catch
 
 WORK is a step that does not wait, or one of these: ["step_key"] gives the idempotency key, ["decline", TEXT] fails finally, ["crash"] ends the
-process, ["block"] never returns, and ["until_stopped", TEXT] prints "TEXT runs" and later "TEXT stopped".
+process, ["block"] never returns, ["block_loop"] also blocks the event loop, and ["until_stopped", TEXT] prints "TEXT runs" and later "TEXT stopped".
 
 A failure that is caught leaves "late: SENTENCE", "cancelled: SENTENCE" or "failed: SENTENCE".
 """
@@ -37,6 +37,10 @@ def outcome(call):
     except signet_bot.CallFailed as why:
         return describe(why)
     raise signet_bot.Error("a call that has not succeeded has a result")
+
+
+async def block_loop():
+    threading.Event().wait()
 
 
 async def until_stopped(text):
@@ -77,6 +81,7 @@ class WorkflowSteps:
             "step_key": lambda: key,
             "crash": lambda: os._exit(3),
             "block": threading.Event().wait,
+            "block_loop": block_loop,
             "until_stopped": until_stopped,
         }
         return own[verb](*rest) if verb in own else getattr(self, "do_" + verb)(*rest or [self.last])

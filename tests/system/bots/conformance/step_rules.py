@@ -37,6 +37,18 @@ class StepRules(Scenario):
         self.gets("ared1")
         self.env.replay(self.alice)
 
+    def test_a_handler_keeps_the_settings_that_it_has_read_and_its_steps_see_the_newest(self):
+        known, unset, gate = self.a, self.b, self.a + "gate"
+        read = [["setting", known], SEND, ["setting", unset], SEND]
+        waits = [step("a", ["required_setting", gate]), step("b", ["setting", known]), SEND]
+        self.env.configure(known, "old")
+        self.says(*read, ["one", [["sleep", 1]]], step("first", RELEASE), SEND, *waits, *read)
+        self.gets("old", "unset", "1")
+        for name in known, unset, gate:
+            self.env.configure(name, "new")
+        self.gets("new", "old", "unset")
+        self.env.replay(self.alice)
+
     def test_every_step_has_its_own_key_also_under_the_same_name(self):
         steps = [step("pay", KEY), SAY, step("pay", KEY), SAY, ["all", [run("pay", KEY)] * 2], SAY]
         self.says(*steps)
@@ -192,6 +204,26 @@ class StepProcessRules:
             step("b", ["block"], timeout_ms=50, attempts=2), SAY, step("c", RELEASE), SAY, ["cancel_work", self.a]
         )
         self.gets('late: The step "b" failed: it took longer than 50 ms', "1", CANCELLED)
+
+    def test_a_step_that_blocks_the_event_loop_does_not_block_others_for_long(self):
+        blocks = step("a", ["block_loop"], timeout_ms=200, attempts=1)
+        self.says(["tell", self.a, [blocks, step("b", ["until_stopped", self.a], attempts=1), SEND]])
+        self.log_with(self.a + " runs")
+        self.says(["cancel_work", self.a])
+        self.gets(CANCELLED)
+
+    def test_a_secret_is_not_recorded(self):
+        def set_secret(text):
+            (file := self.env.node.data.parent / "secret").write_text(text)
+            self.env.order("bot", "config", self.env.name, "--secret", f"{self.a}=@{file}")
+
+        set_secret("the old one")
+        read = [["setting", self.a], SEND]
+        self.says(*read, step("a", ["required_setting", self.b]), *read)
+        self.gets("the old one")
+        set_secret("the new one")
+        self.env.configure(self.b, "set")
+        self.gets("the new one")
 
     def test_a_running_step_is_told_to_stop(self):
         self.says(["tell", self.a, [step("a", ["until_stopped", self.a]), SEND]])

@@ -1,0 +1,27 @@
+#pragma once
+// The settings that a resumable handler has read. They are recorded with its turns, because a changed value could give
+// the result of one step to another.
+
+#include "signet/turn.hpp"
+
+namespace signet::bots {
+
+/// Its value has the names of the secrets, each followed by a space.
+inline constexpr std::string_view secret_names_setting = "signet:secrets";
+
+struct course;
+
+class recorded_settings {
+public:
+  /// The value that the invocation has read first. Secrets have their current values.
+  std::optional<std::string> read(const course& within, std::string_view name);
+  void record_new(std::vector<outside_call>& into);
+
+private:
+  text_map answers_; // "=VALUE", or empty if it was not set
+  std::vector<outside_call> unrecorded_;
+};
+
+std::optional<std::string> find_setting(const turn_request& now, std::string_view name);
+
+} // namespace signet::bots
