@@ -1,4 +1,7 @@
-"""Jobs that call a service several times before a timed call, and directly after its answer, timeout or cancellation."""
+"""Jobs that call a service several times before a timed call, and directly after its answer, timeout or cancellation.
+
+Each one ends with two awaited steps and a signal, in an actor that nobody cancels.
+"""
 import json
 import socket
 
@@ -46,6 +49,30 @@ async def run_job(c: signet_bot.Context) -> None:
     except signet_bot.CallFailed as failure:
         step("refund" if failure.late else "withdraw")
     step("archive")
+    c.tell("closer", c.key, json.dumps(results), personal=False)
+
+
+@bot.actor_kind("closer").on("text")
+async def close_job(c: signet_bot.Context) -> None:
+    results = c.object()
+
+    def request(name: str) -> signet_bot.Call:
+        inputs = [c.now_ms, c.random.random()]
+        return c.run(name, lambda key: call_service([c.key, len(results), name, results, key, inputs]))
+
+    c.tell("approver", c.key, "", personal=False)
+    result, decision = await c.all(request("invoice"), c.signal("Decide"))
+    results.append(result)
+    await request(decision)
+
+
+@bot.actor_kind("approver").on("text")
+def approve(c: signet_bot.Context) -> None:
+    c.tell("closer", c.key, "", type="Other", personal=False)  # the signal has to overtake it
+    c.tell("closer", c.key, "close", type="Decide", personal=False, after=c.random.choice((None, 200)))
+
+
+bot.actor_kind("closer").on("Other")(lambda c: None)
 
 
 @bot.actor_kind("worker").on("text")

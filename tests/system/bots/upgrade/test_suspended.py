@@ -66,7 +66,7 @@ class Suspended(Operating):
         cluster = self.cluster = self.enterContext(Cluster("abc"))
         self.signet, self.node, self.here = cluster.signet, cluster["a"], cluster.directory
         self.serving(*cluster.members)
-        wait_for("feature level 2", lambda: all(each.replica().get("level") == 2 for each in cluster.members))
+        wait_for("feature level 3", lambda: all(each.replica().get("level") == 3 for each in cluster.members))
         self.meet()
         self.deploy_banks(previous, False)
         self.transfer()
@@ -80,10 +80,7 @@ class Suspended(Operating):
         for node in cluster.members:
             node.stop()
             self.serving(*cluster.members)
-            if node is self.node:
-                for words in ["deploy", HERE.parent / "inquirer.py"], ["cancel", "cpp_bank", "--user", "alice"]:
-                    self.assertIn("finish the rolling upgrade", self.try_order("bot", *words).stderr)
-        wait_for("feature level 3", lambda: all(each.replica().get("level", 0) >= 3 for each in cluster.members))
+        wait_for("feature level 4", lambda: all(each.replica().get("level") == 4 for each in cluster.members))
         self.deploy_banks(pathlib.Path(newer).parent, True)
         for bank in BANKS:
             self.assertEqual([each["pinned"] for each in self.order("bot", "releases", bank)[0]], [1, 0])

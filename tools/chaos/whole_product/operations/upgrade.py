@@ -12,7 +12,6 @@ def is_possible(env: Environment) -> bool:
 
 def run(env: Environment, rng: random.Random) -> None:
     if rng.random() < 0.5:
-        # Release c218285 reports success for a backup that lacks files. Only a complete backup of it is kept for a later restore.
         env.eventually(lambda: backup.run(env, rng))
     for earlier in prune, compact:
         if rng.random() < 0.5:

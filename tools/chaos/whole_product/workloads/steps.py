@@ -1,4 +1,4 @@
-"""Jobs with several effects in a turn, as the service sees them.
+"""Jobs with several effects in a turn, awaited steps and a signal, as the service sees them.
 
 Every request gets a different result and quotes the results before it. So all requests for one step of a job are equal,
 unless a finished step has run again, or the job has changed its path, idempotency key, time or random seed.
@@ -15,7 +15,7 @@ from ..model import Finding
 from ..people import Person
 
 STEP_S = 0.1  # faults then often interrupt a turn
-OUTCOME_STEP, LAST_STEP = 3, 4
+OUTCOME_STEP, LAST_STEP = 3, 6
 
 
 class Jobs:
