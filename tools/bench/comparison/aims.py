@@ -28,6 +28,10 @@ CPU_SINGLE = Aim("Node CPU for a single message, 50 senders, against the baselin
 CPU_ALONE = Aim("Node CPU for a single message, one at a time, against the baseline, 0.2.0", 0.8, True)
 CPU_BATCHED = Aim("Node CPU for a message in a batch of 64, against the baseline, 0.2.0", 0.88, True)
 REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 2)
+ONE_WORKFLOW = Aim("One workflow of 200 steps: rate against Restate", 1)
+MANY_WORKFLOWS = Aim("50 workflows of 20 steps: rate against Restate", 2)
+STEP_GROWTH = Aim("CPU time of 1,000 steps against 100", 12, True)
+FAN_OUT_GROWTH = Aim("CPU time of calls to 1,000 actors against 100", 15, True)
 TABLE_ROW = Aim("Changing a row of a 1 GiB table: rate against changing 1 KiB of state", 0.9)
 UPLOAD = Aim("Synced plaintext file upload: rate against nginx", 0.5)
 DOWNLOAD = Aim("Synced plaintext file download: rate against nginx", 0.5)
@@ -39,6 +43,10 @@ ALL = (
     CPU_ALONE,
     CPU_BATCHED,
     REQUESTS,
+    ONE_WORKFLOW,
+    MANY_WORKFLOWS,
+    STEP_GROWTH,
+    FAN_OUT_GROWTH,
     TABLE_ROW,
     UPLOAD,
     DOWNLOAD,

@@ -4,10 +4,16 @@ import os
 import pathlib
 import subprocess
 import threading
+from typing import NamedTuple
 
 SCRIPTS = pathlib.Path(__file__).parent / "javascript"
-USERS = 50
 TIMEOUT_S = 90
+
+
+class Load(NamedTuple):
+    seconds: float
+    users: int = 50
+    text: str = "1"
 
 
 def cpu_seconds(pids: list[int]) -> float:
@@ -20,10 +26,11 @@ def descendants(pid: int) -> list[int]:
     return [each for child in map(int, listed.split()) for each in (child, *descendants(child))]
 
 
-def ask(command: list[object], seconds: float, server: int, handler: int | None = None) -> dict[str, float]:
+def ask(command: list[object], wanted: Load, server: int, handler: int | None = None) -> dict[str, float]:
     """Without `handler`, the handlers run in the descendants of the server process."""
     # Node.js needs seconds to compile the hot code of a client or handler, so the warm-up is as long as the run.
-    arguments = [*command, USERS, seconds, seconds]
+    seconds = wanted.seconds
+    arguments = [*command, wanted.text, wanted.users, seconds, seconds]
     with subprocess.Popen(list(map(str, arguments)), stdout=subprocess.PIPE, text=True) as load:
         assert load.stdout
         watchdog = threading.Timer(TIMEOUT_S + 2 * seconds, load.kill)

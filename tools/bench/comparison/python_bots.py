@@ -1,4 +1,4 @@
-"""The Signet side of the sections `requests` and `calls`: one node with a bot in Python."""
+"""The Signet side of the sections `requests`, `steps` and `calls`: one node with a bot in Python."""
 import pathlib
 import shutil
 import zipapp
@@ -6,11 +6,15 @@ import zipapp
 from processes import wait_for
 
 from . import SOURCE
-from .asking import SCRIPTS, ask
+from .asking import SCRIPTS, Load, ask
 from .programs import NODEJS
 from .servers import Signet
 
-BOTS = {"counter": SOURCE / "bots/python/counter.py", "caller": pathlib.Path(__file__).with_name("caller_bot.py")}
+BOTS = {
+    "counter": SOURCE / "bots/python/counter.py",
+    "caller": pathlib.Path(__file__).with_name("caller_bot.py"),
+    "stepper": pathlib.Path(__file__).with_name("steps_bot.py"),
+}
 
 
 def pack(name: str, directory: pathlib.Path) -> pathlib.Path:
@@ -27,6 +31,6 @@ def deploy(node: Signet, name: str) -> str:
     return wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
 
 
-def measure(name: str, seconds: float) -> dict[str, float]:
+def measure(name: str, load: Load) -> dict[str, float]:
     with Signet() as node:
-        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", node.ws, deploy(node, name)], seconds, node.process.pid)
+        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", node.ws, deploy(node, name)], load, node.process.pid)

@@ -1,6 +1,6 @@
 """The section `requests`: users ask a counter and wait for the reply, on Signet and on Restate."""
 from . import aims, python_bots, restate
-from .asking import USERS
+from .asking import Load
 from .figures import column, median, print_table, ratios, spread
 from .plan import Plan
 from .programs import install_client_packages, install_peer
@@ -14,17 +14,18 @@ def prepare() -> None:
     install_client_packages()
 
 
-def compare(name: str, plan: Plan) -> list[float]:
+def compare(name: str, plan: Plan, load: Load) -> list[float]:
     """Prints the table for the bot and the virtual object of that name, and returns the ratio of each round."""
     systems = {SIGNET: python_bots.measure, RESTATE: restate.measure}
-    rounds = plan.alternate(systems, lambda side: systems[side](name, 3 * plan.seconds))
+    rounds = plan.alternate(systems, lambda side: systems[side](name, load))
     rates = {side: column(runs, "per_s") for side, runs in rounds.items()}
+    digits = 1 if min(rates[RESTATE]) < 10 else 0
     print_table(
         [
             {
-                f"{USERS} users": side,
-                "Replies/s": median(rates[side]),
-                "Min–max": spread(rates[side]),
+                f"{load.users} users" if load.users > 1 else "One user": side,
+                "Replies/s": median(rates[side], digits),
+                "Min–max": spread(rates[side], digits),
                 "× Restate": median(ratios(rates[side], rates[RESTATE]), 2),
                 "p50 ms": median(column(runs, "p50_ms"), 1),
                 "p99 ms": median(column(runs, "p99_ms"), 1),
@@ -39,4 +40,4 @@ def compare(name: str, plan: Plan) -> list[float]:
 
 
 def run(plan: Plan) -> aims.Results:
-    return {aims.REQUESTS: compare("counter", plan)}
+    return {aims.REQUESTS: compare("counter", plan, Load(3 * plan.seconds))}

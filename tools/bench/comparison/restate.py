@@ -1,4 +1,4 @@
-"""The Restate side of the sections `requests` and `calls`.
+"""The Restate side of the sections `requests`, `steps` and `calls`.
 
 Restate checks for updates even with telemetry off. `measure` therefore runs this module as a program in a new network
 namespace, and the program starts nothing unless loopback is its only interface.
@@ -16,7 +16,7 @@ import tempfile
 from processes import Server, free_ports, wait_for
 
 from . import SOURCE
-from .asking import SCRIPTS, ask
+from .asking import SCRIPTS, Load, ask
 from .programs import NODEJS, PEERS
 
 ISOLATED = ["unshare", "--net", "--map-root-user"]
@@ -38,8 +38,8 @@ def check_isolation_is_available() -> None:
         sys.exit("compare: Restate needs a network namespace; allow user namespaces, or run as root")
 
 
-def measure(name: str, seconds: float) -> dict[str, float]:
-    command = [*ISOLATED, sys.executable, "-m", __name__, name, str(seconds)]
+def measure(name: str, load: Load) -> dict[str, float]:
+    command = [*ISOLATED, sys.executable, "-m", __name__, name, json.dumps(load)]
     return json.loads(subprocess.check_output(command, cwd=SOURCE / "tools/bench"))
 
 
@@ -52,7 +52,7 @@ def succeeds(port: int, path: str, body: object) -> bool:
             return False
 
 
-def measure_in_this_namespace(name: str, seconds: float, directory: pathlib.Path) -> dict[str, float]:
+def measure_in_this_namespace(name: str, load: Load, directory: pathlib.Path) -> dict[str, float]:
     interfaces = [interface for _, interface in socket.if_nameindex()]
     if interfaces != ["lo"]:
         sys.exit(f"compare: Restate may run only where loopback is the only interface, but there are {interfaces}")
@@ -70,9 +70,7 @@ def measure_in_this_namespace(name: str, seconds: float, directory: pathlib.Path
         server.wait_until_listening(admin, 60)
         wait_for("the deployment", lambda: succeeds(admin, "/deployments", {"uri": f"http://127.0.0.1:{service_port}"}))
         wait_for("the first reply", lambda: succeeds(ingress, "/counter/first/add", "1"), 60)
-        return ask(
-            [NODEJS, SCRIPTS / "ask-restate.mjs", ingress, name], seconds, server.process.pid, service.process.pid
-        )
+        return ask([NODEJS, SCRIPTS / "ask-restate.mjs", ingress, name], load, server.process.pid, service.process.pid)
     except Exception:
         sys.stderr.write(server.words()[-4000:] + service.words()[-4000:])
         raise
@@ -83,4 +81,4 @@ def measure_in_this_namespace(name: str, seconds: float, directory: pathlib.Path
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="restate-") as scratch:
-        print(json.dumps(measure_in_this_namespace(sys.argv[1], float(sys.argv[2]), pathlib.Path(scratch))))
+        print(json.dumps(measure_in_this_namespace(sys.argv[1], Load(*json.loads(sys.argv[2])), pathlib.Path(scratch))))

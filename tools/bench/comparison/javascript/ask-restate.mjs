@@ -1,8 +1,8 @@
-// Users ask an object of restate-objects.mjs, each over its own connection: node ask-restate.mjs PORT OBJECT USERS WARMUP_SECONDS SECONDS
+// Users ask an object of restate-objects.mjs, each over its own connection: node ask-restate.mjs PORT OBJECT TEXT USERS WARMUP_SECONDS SECONDS
 import { Agent, request } from 'node:http'
 import { measure } from './users.mjs'
 
-const [port, object, ...numbers] = process.argv.slice(2)
+const [port, object, text, ...numbers] = process.argv.slice(2)
 const [count, warmupSeconds, seconds] = numbers.map(Number)
 
 function asker(user) {
@@ -23,7 +23,7 @@ function asker(user) {
         response.on('end', () => (response.statusCode === 200 ? resolve(JSON.parse(body)) : reject(new Error(body))))
       })
       sent.on('error', reject)
-      sent.end('"1"')
+      sent.end(JSON.stringify(text))
     })
 }
 

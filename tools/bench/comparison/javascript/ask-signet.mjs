@@ -1,8 +1,8 @@
-// Users of the JavaScript client ask a counter bot: node ask-signet.mjs URL BOT_PERMALINK USERS WARMUP_SECONDS SECONDS
+// Users of the JavaScript client ask a counter bot: node ask-signet.mjs URL BOT_PERMALINK TEXT USERS WARMUP_SECONDS SECONDS
 import { Signet, memoryStore } from '../../../../clients/javascript/src/node.js'
 import { measure } from './users.mjs'
 
-const [url, bot, ...numbers] = process.argv.slice(2)
+const [url, bot, text, ...numbers] = process.argv.slice(2)
 const [count, warmupSeconds, seconds] = numbers.map(Number)
 
 function asker(client) {
@@ -15,7 +15,7 @@ function asker(client) {
   })
   return async () => {
     const reply = new Promise((resolve) => (deliver = resolve))
-    await client.send(bot, '1')
+    await client.send(bot, text)
     return reply
   }
 }

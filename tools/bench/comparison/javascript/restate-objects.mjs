@@ -1,4 +1,4 @@
-// bots/python/counter.py and ../caller_bot.py as virtual objects of Restate: node restate-objects.mjs PEERS_DIRECTORY PORT
+// bots/python/counter.py, ../caller_bot.py and ../steps_bot.py as virtual objects of Restate: node restate-objects.mjs PEERS_DIRECTORY PORT
 import { createServer } from 'node:http2'
 import { createRequire } from 'node:module'
 
@@ -25,7 +25,19 @@ async function addToCells(context, text) {
   return `${Math.min(...sums)} ${Math.max(...sums)}`
 }
 
+async function takeSteps(context, text) {
+  const size = Number(text.split(' ')[1])
+  let done = 0
+  for (let step = 0; step < size; step++) done += await context.run('step', () => 1)
+  const count = await addToCell(context, done === size)
+  return `${count} ${count}`
+}
+
+const stepper = restate.object({ name: 'stepper', handlers: { add: takeSteps } })
 const counter = restate.object({ name: 'counter', handlers: { add } })
 const cell = restate.object({ name: 'cell', handlers: { add: addToCell } })
 const caller = restate.object({ name: 'caller', handlers: { add: addToCells } })
-createServer(restate.createEndpointHandler({ services: [counter, cell, caller] })).listen(Number(port), '127.0.0.1')
+createServer(restate.createEndpointHandler({ services: [counter, cell, caller, stepper] })).listen(
+  Number(port),
+  '127.0.0.1'
+)
