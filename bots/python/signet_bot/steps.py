@@ -8,7 +8,7 @@ import json
 import os
 import sys
 import threading
-from typing import TYPE_CHECKING, Any, Awaitable, Callable
+from typing import TYPE_CHECKING, Any, Awaitable
 
 from .errors import CallFailed, Error, Lacking, Refused, describe
 from .members import StepFunction
