@@ -73,6 +73,9 @@ dialogue obey(context& c) {
     c.reply(co_await c.ask(word));
   else if (verb == "sleep")
     co_await c.sleep(24h);
+  else if (verb == "steps")
+    for (const char letter : word)
+      c.reply(co_await c.run("echo", [&](const std::string&) { return rest + letter; }));
   else if (verb == "tell")
     c.tell(kind, word, rest);
   else if (const auto said = act(c, verb, word, rest); !said.empty())

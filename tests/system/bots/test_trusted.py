@@ -27,6 +27,13 @@ class Trusted(unittest.TestCase):
             self.assertEqual(json.loads(node.signet(*state, "--json").stdout)["state"], {"count": "2", "sum": "-5"})
             self.assertIn('state Numbers {"count":"2","sum":"-5"}', node.signet(*state).stdout)
 
+    def test_a_module_takes_steps(self):
+        with Node({"node.trusted_bots": os.environ["SIGNET_JUGGLER_MODULE"]}) as node:
+            wait_for("the feature level", lambda: node.status()["replica"]["level"] >= 4)
+            node.signet("id", "new", "zoe")
+            node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["juggler"], "--node", node.url, "steps abc step-")
+            wait_for("the last step", lambda: "step-c" in node.signet("inbox", "--as", "zoe", "--node", node.url).stdout)
+
     def refusal(self, module):
         node = Node({"node.trusted_bots": module})
         self.addCleanup(shutil.rmtree, node.directory)

@@ -57,6 +57,8 @@ def resume(env: Environment) -> None:
     elif env.operation == "restore":  # it repeats the steps after the backup, which may also be older than the bot
         env.state["jobs"].requests.clear()
         env.state["jobs"].deploy()
+    elif env.operation == "restored_copy":  # a second cluster has continued the same jobs
+        env.state["jobs"].requests.clear()
 
 
 def step(env: Environment, rng: random.Random) -> bool:
