@@ -39,7 +39,6 @@ void step_runner::step() {
   for (const auto& user : std::exchange(to_review_, {}))
     review(user);
   hosts_.step();
-  start_queued();
 }
 
 steady_ms step_runner::next_step() const {

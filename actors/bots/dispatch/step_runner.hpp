@@ -17,6 +17,9 @@ public:
   step_runner(scheduler_context& context, conversation_queue& queue) : context_{context}, queue_{queue} {}
 
   void step();
+  bool has_queued() const { return !queued_.empty(); }
+  /// Requires that no other runner has claimed the bot. Its timers would otherwise be run with our unwritten journals.
+  void start_queued();
   steady_ms next_step() const;
   /// False: the event is not, or not only, for steps.
   bool take(bot_event& event);
@@ -53,7 +56,6 @@ private:
   bool may_start(const loaded_conversation& where, const step_id& step) const;
   step_pool pool_for(const loaded_conversation& where, std::uint8_t crashes) const;
   void enqueue(const attempt_key& key, const due_steps::timer& timer, const loaded_conversation& where);
-  void start_queued();
   bool start(const step_pool& pool, attempt_map::iterator at, const loaded_conversation& where);
   void restart(attempt_map::iterator at);
   attempt_map::iterator end_run(std::uint64_t run);
