@@ -15,9 +15,16 @@ from node import Node
 COUNTER = pathlib.Path(os.environ["SIGNET_BOTS"]) / "counter/bot_counter.so"
 
 
+def wait_for_bot(node, name):
+    """A node is ready before it has published its trusted bots."""
+    runners = lambda: (each.get("here") or {} for each in node.status()["bots"] if each["name"] == name)
+    wait_for(name, lambda: any(each.get("phase") == "working" for each in runners()))
+
+
 class Trusted(unittest.TestCase):
     def test_a_module_answers_signed_messages_and_shows_what_it_remembers(self):
         with Node({"node.trusted_bots": COUNTER}) as node:
+            wait_for_bot(node, "counter")
             node.signet("id", "new", "zoe")
             for number in (4, -9):
                 node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["counter"], "--node", node.url, "--", number)
@@ -30,6 +37,7 @@ class Trusted(unittest.TestCase):
     def test_a_module_takes_steps(self):
         with Node({"node.trusted_bots": os.environ["SIGNET_JUGGLER_MODULE"]}) as node:
             wait_for("the feature level", lambda: node.status()["replica"]["level"] >= 4)
+            wait_for_bot(node, "juggler")
             node.signet("id", "new", "zoe")
             node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["juggler"], "--node", node.url, "steps abc step-")
             wait_for("the last step", lambda: "step-c" in node.signet("inbox", "--as", "zoe", "--node", node.url).stdout)

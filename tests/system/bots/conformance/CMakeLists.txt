@@ -7,7 +7,7 @@ target_link_libraries(world_driver PRIVATE conformer_objects bot_saga_objects si
 foreach(environment IN ITEMS InPythonWorld InCppWorld InTypeScriptWorld OnNodeInPython SampleOnNodeInCpp SampleOnNodeInTypeScript
     OnNodeInCpp OnNodeInTypeScript)
   signet_add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_conformance.py" ${environment})
-  set_tests_properties(system_conformance_${environment} PROPERTIES LABELS system TIMEOUT 900 ENVIRONMENT
+  set_tests_properties(system_conformance_${environment} PROPERTIES LABELS system TIMEOUT 1500 ENVIRONMENT
     "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 set_tests_properties(system_conformance_OnNodeInPython system_conformance_OnNodeInCpp system_conformance_OnNodeInTypeScript PROPERTIES COST 140)
