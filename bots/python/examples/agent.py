@@ -10,7 +10,8 @@ ROUNDS_MAX = 50
 bot = Bot("agent", network=True)
 
 
-def post(url: str, value: object, key: str) -> Any:
+def post(c: Context, path: str, value: object, key: str) -> Any:
+    url = c.config("service") + path
     request = urllib.request.Request(url, json.dumps(value).encode(), {"Idempotency-Key": key})
     with urllib.request.urlopen(request, timeout=300) as response:
         return json.load(response)
@@ -18,13 +19,13 @@ def post(url: str, value: object, key: str) -> Any:
 
 @bot.on("text")
 async def answer(c: Context) -> None:
-    service, history = c.config("service"), [c.text]
+    history = [c.text]
     for _ in range(ROUNDS_MAX):
-        decision = await c.run("model", lambda key: post(f"{service}/model", history, key))
+        decision = await c.run("model", lambda key: post(c, "/model", history, key))
         if "answer" in decision:
             return c.reply(decision["answer"])
         c.reply(f"Using {decision['tool']}.")  # the user gets it before the next step starts
-        history += [decision, await c.run("tool", lambda key: post(f"{service}/tool", decision, key))]
+        history += [decision, await c.run("tool", lambda key: post(c, "/tool", decision, key))]
     c.reply("There is no answer.")
 
 

@@ -7,7 +7,8 @@ from signet_bot import Bot, CallFailed, Context
 bot = Bot("trip", network=True)
 
 
-def post(url: str, booking: str, key: str) -> None:
+def post(c: Context, path: str, booking: str, key: str) -> None:
+    url = c.config("service") + path
     try:
         urllib.request.urlopen(
             urllib.request.Request(url, booking.encode(), {"Idempotency-Key": key}), timeout=30
@@ -18,15 +19,15 @@ def post(url: str, booking: str, key: str) -> None:
 
 @bot.on("text")
 async def book(c: Context) -> None:
-    service, booking, tried = c.config("service"), f"{c.message['link']} {c.text}", []
+    booking, tried = f"{c.message['link']} {c.text}", []
     try:
         for part in "flight", "hotel", "car":
             tried.append(part)  # before the step, because a step that fails may still have had an effect
-            await c.run(f"book {part}", lambda key: post(f"{service}/book/{part}", booking, key), attempts=5)
+            await c.run(f"book {part}", lambda key: post(c, f"/book/{part}", booking, key), attempts=5)
         c.reply("Booked.")
     except CallFailed as failure:
         for part in reversed(tried):
-            await c.run(f"undo {part}", lambda key: post(f"{service}/undo/{part}", booking, key))
+            await c.run(f"undo {part}", lambda key: post(c, f"/undo/{part}", booking, key))
         c.reply(f"Not booked: {failure}")
 
 
