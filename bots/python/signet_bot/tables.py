@@ -15,6 +15,8 @@ Rows = list[tuple[Any, Any]]
 NO_LIMIT = 2**32 - 1
 # In the key of a row, it follows a text that would otherwise be read as a number. It sorts before every printable character.
 TEXT_MARK = "\x1f"
+# The table with this suffix lists the erased texts that must no longer find the row of their number.
+ERASED = ".erased"
 
 
 def encode_key(key: Any, is_stored: bool = False) -> str:
@@ -65,8 +67,9 @@ class Table:
         """The row is erased with the person whom it is `about`. Name the person each time. A value of None deletes it."""
         check_stored(value, "a row")
         name = self._locate(key, "\1") if value is None else _encode_row_key(key)
-        key, about = f"{self._name}/{name}", about if self._c.actor else self._c.user
-        self._c._changed[key] = {"key": key, "value": copy_value(value), **({"about": about} if about else {})}
+        self._change(f"{self._name}/{name}", value, about)
+        if value is None and name != encode_key(key) and self._has(self._name, encode_key(key), "\1"):
+            self._change(f"{self._name}{ERASED}/{name}", True, about)
 
     def erase(self, key: Any) -> None:
         self.put(key, None)
@@ -87,8 +90,16 @@ class Table:
     def _locate(self, key: Any, end: str) -> str:
         """Earlier releases stored a text of twenty digits without the mark, and found it again by that text."""
         marked, plain = _encode_row_key(key), encode_key(key)
-        is_earlier = marked != plain and not self._read(marked, marked + end, 1) and self._read(plain, plain + end, 1)
-        return plain if is_earlier else marked
+        if marked == plain or self._has(self._name, marked, end) or not self._has(self._name, plain, end):
+            return marked
+        return marked if self._has(self._name + ERASED, marked, end) else plain
+
+    def _has(self, table: str, name: str, end: str) -> bool:
+        return bool(self._collect(f"{table}/{name}", f"{table}/{name}{end}", 1))
+
+    def _change(self, key: str, value: Any, about: str | None) -> None:
+        about = about if self._c.actor else self._c.user
+        self._c._changed[key] = {"key": key, "value": copy_value(value), **({"about": about} if about else {})}
 
     def _keys(self, page_size: int) -> Iterator[Any]:
         """Reads a page only when its first key is needed."""
@@ -98,8 +109,11 @@ class Table:
             rows = self.after(rows[-1][0], page_size) if len(rows) == page_size else []
 
     def _read(self, start: str, before: str | None, limit: int) -> Rows:
-        c, at = self._c, f"{self._name}/{start}"
         end = f"{self._name}0" if before is None else f"{self._name}/{before}"  # 0 follows the slash
+        return self._collect(f"{self._name}/{start}", end, limit)
+
+    def _collect(self, at: str, end: str, limit: int) -> Rows:
+        c = self._c
         out: list[Json] = []
         c._has_read_rows = True
         while at < end and len(out) < limit:

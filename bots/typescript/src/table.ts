@@ -6,6 +6,8 @@ import type { Row } from './protocol.js'
 import { toStoredJson } from './values.js'
 
 const NO_LIMIT = 2 ** 32 - 1
+/** The table with this suffix lists the erased texts that must no longer find the row of their number. */
+const ERASED = '.erased'
 
 export function checkName(name: string, of: string): void {
   if (!/^[a-z0-9_-]{1,64}$/.test(name)) throw new BotError(`the name of ${of} has 1 to 64 of a-z 0-9 - _`)
@@ -40,7 +42,11 @@ export class Table<Value> {
   }
 
   erase(key: Key): void {
-    this.#change({ key: `${this.#name}/${this.#locate(key, '\x01')}`, value: null })
+    const name = this.#locate(key, '\x01')
+    this.#change({ key: `${this.#name}/${name}`, value: null })
+    if (name === encodeKey(key) || !this.#has(this.#name, encodeKey(key), '\x01')) return
+    const { now } = this.#execution
+    this.#change({ key: `${this.#name}${ERASED}/${name}`, value: true, about: now.actor ? undefined : now.user })
   }
 
   async all(limit = NO_LIMIT): Promise<[Key, Value][]> {
@@ -67,8 +73,12 @@ export class Table<Value> {
   /** Earlier releases found the row of a number also by the text of its twenty digits. */
   #locate(key: Key, end: string): string {
     const [marked, plain] = [encodeRowKey(key), encodeKey(key)]
-    const has = (name: string) => this.#collect(`${this.#name}/${name}`, `${this.#name}/${name}${end}`, 1).length > 0
-    return marked !== plain && !has(marked) && has(plain) ? plain : marked
+    if (marked === plain || this.#has(this.#name, marked, end) || !this.#has(this.#name, plain, end)) return marked
+    return this.#has(this.#name + ERASED, marked, end) ? marked : plain
+  }
+
+  #has(table: string, name: string, end: string): boolean {
+    return this.#collect(`${table}/${name}`, `${table}/${name}${end}`, 1).length > 0
   }
 
   #readUnder(key: Key, end: string, limit: number): Promise<[Key, Value][]> {

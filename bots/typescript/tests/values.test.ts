@@ -74,6 +74,8 @@ test('a text of twenty digits is another key than its number', async () => {
     assert.equal(await table.find(text), 1)
     assert.equal((await table.under(text)).length, 2)
     table.erase(text)
+    assert.equal(await table.find(text), undefined)
+    table.erase(text)
     c.reply((await table.all()).map(([, place]) => place).join())
   })
   await alice.got('0,2,3')

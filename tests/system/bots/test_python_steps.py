@@ -113,7 +113,9 @@ class Keys(unittest.TestCase):
             self.assertEqual(list(map(table.find, keys)), [0, 1, 2, 3, 4])
             self.assertEqual(table.under(text), [(text, 1), ((text, 1), 2)])
             self.assertEqual(table.after(text, 1), table.range((text, 0), text + " "))
-            table.erase(text)
+            for _ in range(2):
+                table.erase(text)
+                self.assertIsNone(table.find(text))
 
         world, alice = start(handler)
         self.assertEqual(world.dead_letters(), [])
