@@ -104,8 +104,8 @@ export class Attachment {
     const { self, state } = this.#device
     const { entry } = self.stored
     // The cluster may have been restored from a backup that is older than this identity.
-    const unpublished =
-      self.stored.unpublished ?? (this.#lastError?.code === 'login_refused' ? state.get('firstVersion') : undefined)
+    const isUnknown = ['login_refused', 'not_invited'].includes(this.#lastError?.code)
+    const unpublished = self.stored.unpublished ?? (isUnknown ? state.get('firstVersion') : undefined)
     const connection = new Connection()
     this.#latest = connection
     await connection.open(url, {

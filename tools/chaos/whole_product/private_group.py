@@ -288,6 +288,9 @@ class PrivateGroup:
                 lambda: self.post(self.phone, unsure) and all(map(Messenger.is_connected, unsure)),
                 90,
             )
+            # A removed visitor who is newer than the backup was refused while admission was closed.
+            if not self.is_visitor_erased:
+                self.connect(self.visitor)
         self.finish_change()
         if self.is_visitor_erased:
             self.env.model.erase_person(self.visitor.name)
