@@ -60,8 +60,10 @@ find_package(Unistring REQUIRED)
 add_subdirectory(messages)
 add_subdirectory(bots)
 add_subdirectory(clients/cpp)
+add_subdirectory(net)
 add_subdirectory(storage)
 add_subdirectory(actors)
+add_subdirectory(gateway)
 add_subdirectory(tools/cli)
 
 # The simulator and the storage tests spend their time in these libraries. The others take too long to optimise.

@@ -1,5 +1,4 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-list(FILTER sources EXCLUDE REGEX "/actors/gateway/")
 file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
 set(decisions
@@ -31,5 +30,3 @@ signet_merge_directories(signet_actors session delivery fanout links replica sen
 signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
 signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
   caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)
-
-add_subdirectory(gateway)

@@ -71,6 +71,7 @@ enum class error_cause : std::uint8_t {
   maybe_written,     ///< the batch was refused this time, but an earlier attempt may be in the log
   takes_no_entries,  ///< with disk_full: this node accepts nothing, not even from the reserve
   login_denied,      ///< with not_authorized: the node has checked the proof and rejected it, so a retry would fail too
+  login_limited,     ///< with not_authorized: the node limits the logins of this address, and has not checked the proof
   no_space,          ///< with io: a local disk is full
   mqtt_listener,     ///< the address in listen.mqtt cannot be used
   ws_listener,       ///< the address in listen.ws cannot be used

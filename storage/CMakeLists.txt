@@ -2,7 +2,7 @@ file(GLOB sources CONFIGURE_DEPENDS */*.cpp */*.c)
 file(GLOB setup CONFIGURE_DEPENDS setup/*.cpp)
 list(REMOVE_ITEM sources ${setup})
 add_library(signet_storage STATIC ${sources})
-target_link_libraries(signet_storage PUBLIC signet_messages nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb OpenSSL::Crypto Raft::Raft
+target_link_libraries(signet_storage PUBLIC signet_messages signet_net nlohmann_json::nlohmann_json PRIVATE Lmdb::Lmdb OpenSSL::Crypto Raft::Raft
   CURL::libcurl EXPAT::EXPAT signet_flags)
 
 # What happens before a node runs.

@@ -6,6 +6,8 @@
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/roster.hpp"
 #include "storage/retention/erasure.hpp"
+#include "storage/views/gateways.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -46,6 +48,9 @@ admin::roster::state roster_state(const running_node& at, const permalink& who) 
     return true;
   });
   std::ranges::sort(out.invitations, {}, &admin::roster::invitation::number);
+  out.gateways.emplace();
+  for (const auto& each : storage::read_gateways(txn))
+    out.gateways->push_back(each.hex());
   return out;
 }
 
@@ -88,11 +93,36 @@ result<std::vector<admin::roster::member>> list_members(const running_node& at,
   return out;
 }
 
+result<entry_result> propose_for_roster(const running_node& at, bytes entry) {
+  const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
+  return replica ? propose_and_wait(at.system, replica, std::move(entry), true)
+                 : fail(ec::internal, "the replica is not running; check the node's log");
+}
+
+roster_answer authorize_gateway(const running_node& at, bool is_authorized,
+                                const admin::roster::gateway_request& request) {
+  const auto key = public_key::parse(request.key);
+  if (!key || key->is_zero())
+    return fail(ec::configuration,
+                "the key of a gateway has 64 hexadecimal digits; print it there with: signet gateway key");
+  if (storage::find_level(at.store.read()) < level_of(entry_kind::gateway_changed))
+    return fail(ec::wrong_format,
+                "authorizing a gateway needs cluster feature level 4; finish the rolling upgrade first");
+  const auto answer = propose_for_roster(at, gateway_changed_entry({*key, is_authorized}));
+  if (!answer)
+    return tl::make_unexpected(answer.error());
+  if (answer->code == ec::not_found)
+    return fail(answer->code, "no gateway has this key; signet member gateways lists them");
+  if (answer->code != ec::ok)
+    return fail(answer->code, "a cluster may authorize 1,000 gateways; remove one first");
+  auto out = roster_state(at, {});
+  out.index = value(answer->index);
+  return out;
+}
+
 roster_answer propose_roster_change(const running_node& at, roster_change what) {
   what.node = at.settings.name;
-  const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  const auto answer = replica ? propose_and_wait(at.system, replica, roster_changed_entry(what), true)
-                              : fail(ec::internal, "the replica is not running; check the node's log");
+  const auto answer = propose_for_roster(at, roster_changed_entry(what));
   if (!answer)
     return tl::make_unexpected(answer.error());
   switch (answer->code) {
@@ -171,6 +201,8 @@ result<std::string> handle_roster(const running_node& at, const std::string& bod
       .on(admin::roster::ban, change_member, at, roster_change::kind::ban)
       .on(admin::roster::unban, change_member, at, roster_change::kind::unban)
       .on(admin::roster::quota, set_quotas, at)
+      .on(admin::roster::add_gateway, authorize_gateway, at, true)
+      .on(admin::roster::remove_gateway, authorize_gateway, at, false)
       .answer();
 }
 

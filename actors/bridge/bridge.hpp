@@ -17,6 +17,7 @@
 #include "actors/bridge/door.hpp"
 #include "actors/bridge/link.hpp"
 #include "messages/errors.hpp"
+#include "messages/mqtt/codec.hpp"
 #include "storage/setup/addresses.hpp"
 
 #include <caf/actor.hpp>
@@ -47,7 +48,11 @@ struct bridge_settings {
   std::function<http_parts(bytes_view request)> downloads;
   /// Told why a connection was refused before it had a session. Null: the node's log gives advice for cluster.conf.
   std::function<void(const char* why, const std::string& source)> on_refusal;
+  /// Told why a connection has ended before its first packet. It may be null.
+  std::function<void(const std::string& why, const std::string& source)> on_early_end;
   bool offers_qos_2 = false;
+  /// The properties have room for an AUTH with a proof (64 bytes) and an identity version of 8192.
+  mqtt::limits packet_limits{.property_bytes_max = 9216};
   unsigned threads = 1;
   door_limits limits;
 

@@ -16,8 +16,7 @@ constexpr std::chrono::seconds pulse_period{3};
 constexpr auto no_packet = ~std::uint64_t{0};
 
 mqtt::limits caps_of(const bridge_settings& settings) {
-  mqtt::limits out;
-  out.property_bytes_max = 9216;  // an AUTH with a proof (64 bytes) and an identity version of 8192
+  auto out = settings.packet_limits;
   out.packet_size_max = settings.first_packet_bytes_max;
   return out;
 }
@@ -228,6 +227,8 @@ void connection::tell_refused(const char* why) const { all_->report_refusal("con
 void connection::tell_lost(std::string why) {
   if (const auto session = std::exchange(session_, nullptr))
     caf::anon_send(session, link_lost{std::move(why)});
+  else if (all_->settings.on_early_end && !std::exchange(is_end_reported_, true))
+    all_->settings.on_early_end(why, source());
 }
 
 /// Our own decision: the session is told, what is queued is written.

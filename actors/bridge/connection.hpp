@@ -195,6 +195,7 @@ private:
   bytes out_;                       // encoded; behind frame_room() bytes
   bytes unfinished_;                // what the socket did not take of a direct write; it leaves before all else
   std::size_t out_packet_max_ = mqtt::packet_size_limit;
+  bool is_end_reported_ = false;  // or its session will report it
   gate gate_{all_->settings.offers_qos_2};
   std::optional<mqtt::protocol_version> version_;
   bool flush_posted_ = false;       // the I/O thread writes, or is about to

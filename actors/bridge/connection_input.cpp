@@ -242,6 +242,7 @@ bool connection::begin_session() {
     gone("no session can be started");
     return false;
   }
+  is_end_reported_ = true;
   // A session that dies takes its link along.
   session_->attach_functor([weak = weak_from_this()](const caf::error&) {
     if (const auto me = weak.lock())

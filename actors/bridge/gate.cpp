@@ -15,13 +15,13 @@ bool gate::advance(link_state to) {
 gate::verdict gate::may_leave(const mqtt::packet& packet) const {
   const auto type = mqtt::type_of(packet);
   switch (type) {
-    // A server does not ask, and does not publish with QoS 2.
+    // A server does not ask.
     case packet_type::connect:
     case packet_type::subscribe:
     case packet_type::unsubscribe:
     case packet_type::pingreq:
-    case packet_type::pubrel:
       return verdict::never;
+    case packet_type::pubrel:
     case packet_type::pubrec:
     case packet_type::pubcomp:
       if (!offers_qos_2_)

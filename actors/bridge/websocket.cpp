@@ -63,16 +63,17 @@ bool is_loopback_name(beast::string_view host) {
 
 bool is_allowed_origin(beast::string_view origin, beast::string_view host, const std::vector<std::string>& allowed,
                        bool from_this_machine) {
-  if (!allowed.empty())
-    return std::any_of(allowed.begin(), allowed.end(),
-                       [&](const auto& each) { return each == "*" || beast::iequals(origin, each); });
+  if (std::ranges::any_of(allowed, [&](const auto& each) { return each == "*" || beast::iequals(origin, each); }))
+    return true;
+  if (!allowed.empty() && std::ranges::count(allowed, own_origin) == 0)
+    return false;
   const auto scheme_end = origin.find("://");
   if (scheme_end == beast::string_view::npos)
     return false;
   // Who writes a page serves it from another port of this machine.
   const auto page = origin.substr(scheme_end + 3);
   return (beast::iequals(page, host) && (!from_this_machine || is_address_or_localhost({host.data(), host.size()})))
-         || (is_loopback_name(page) && is_loopback_name(host));
+         || (allowed.empty() && is_loopback_name(page) && is_loopback_name(host));
 }
 
 std::optional<http::request<http::empty_body>> parse_request(bytes_view request) {

@@ -10,6 +10,7 @@
 // a peer claims.
 
 #include "messages/bytes.hpp"
+#include "net/download_rules.hpp"
 
 #include <array>
 #include <optional>
@@ -30,6 +31,9 @@ struct answer {
 
 /// Bytes of the request including its empty line, or nothing while that has not come.
 std::optional<std::size_t> find_request_end(bytes_view input);
+/// In a list of origins, it stands for the host that the request itself names.
+inline constexpr std::string_view own_origin = "'self'";
+
 /// Judges a complete request. Accepted: GET on /mqtt or /, HTTP/1.1, an upgrade to WebSocket version 13, `mqtt` among
 /// the offered subprotocols, and an Origin, if there is one, that is on the list ("https://app.example", or "*" for
 /// every page). An empty list means: only pages of the host that the request itself names; if the request comes from this
@@ -37,10 +41,6 @@ std::optional<std::size_t> find_request_end(bytes_view input);
 answer judge_request(bytes_view request, const std::vector<std::string>& origins, const std::string& date,
                      bool from_this_machine = false);
 /// A header that is repeated is given as one list, and one that is absent is empty.
-struct plain_request {
-  std::string method, target, range, if_range, if_match, if_none_match;
-  bool has_valid_host = true; ///< one Host header, or none in HTTP/1.0
-};
 std::optional<plain_request> read_plain_request(bytes_view request);
 /// All its X-Forwarded-For headers as one list; empty: it has none.
 std::string forwarded_for(bytes_view request);

@@ -1,8 +1,9 @@
 #include "actors/files/download.hpp"
 
-#include "actors/files/download_rules.hpp"
+#include "actors/bridge/websocket.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "messages/util/safe_file_name.hpp"
+#include "net/download_rules.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/roster.hpp"
 
@@ -56,7 +57,7 @@ std::string content_headers(std::string_view type, std::uint64_t size) {
 /// On the file service's thread.
 class file_download : public std::enable_shared_from_this<file_download> {
 public:
-  file_download(std::shared_ptr<file_service_handle> handle, websocket::plain_request request)
+  file_download(std::shared_ptr<file_service_handle> handle, plain_request request)
       : handle_{std::move(handle)}, request_{std::move(request)} {}
 
   void ask(const http_part& then) {
@@ -160,7 +161,7 @@ private:
   }
 
   std::shared_ptr<file_service_handle> handle_;
-  websocket::plain_request request_;
+  plain_request request_;
   std::optional<file_ticket> ticket_;
   std::uint64_t at_ = 0, end_ = 0;
   bool has_begun_ = false;

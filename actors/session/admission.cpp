@@ -95,12 +95,11 @@ admission::place& admission::at(const std::string& address, bool loopback, stead
   }
   const auto& name = places_.size() >= settings_.addresses_max ? overflow_place : address;
   auto& here = places_.try_emplace(name, place{0, loopback}).first->second;
-  fit(here);
+  fit(here, limits(here.loopback));
   return here;
 }
 
-void admission::fit(place& one) const {
-  const auto& of = limits(one.loopback);
+void admission::fit(place& one, const admission_limits& of) {
   one.verifications.resize(of.verifications, std::max(2 * of.verifications, of.crowd));
   one.failures.resize(of.failed_logins / 60, of.failed_logins);  // a minute's worth may fail at once
   one.identities.resize(of.identities, std::max({of.identities, 1.0, of.crowd}));
@@ -112,7 +111,7 @@ void admission::set_limits(const admission_settings& settings) {
   verifications_.resize(settings.verifications_total, settings.verifications_total);
   identities_.resize(settings.identities_total, std::max(settings.identities_total, settings.remote.crowd));
   for (auto& [address, each] : places_)
-    fit(each);
+    fit(each, limits(each.loopback));
 }
 
 std::unique_ptr<admission::ticket> admission::admit(std::string_view source, bool loopback, steady_ms now) {
@@ -152,10 +151,32 @@ void admission::ticket::authenticated() {
     --found->second.unauthenticated;
 }
 
+admission::place& admission::ticket::budget(steady_ms now) {
+  return gateway_ ? gate_->gateways_.at(*gateway_).budget : gate_->at(address_, loopback_, now);
+}
+
+void admission::ticket::claim_gateway(const public_key& key) {
+  const std::lock_guard lock{gate_->mutex_};
+  const auto found = gate_->gateways_.find(key);
+  if (found != gate_->gateways_.end() && found->second.address == address_ && address_ != overflow_place)
+    gateway_ = key;
+}
+
+void admission::ticket::note_gateway_proof(const public_key& key, bool holds) {
+  const std::lock_guard lock{gate_->mutex_};
+  auto& known = gate_->gateways_[key];
+  fit(known.budget, gate_->settings_.gateway);
+  if (holds)
+    known.address = address_;
+  else if (gateway_)
+    known.address.clear();
+  gateway_ = holds ? std::optional{key} : std::nullopt;
+}
+
 bool admission::ticket::may_verify(steady_ms now) {
   const std::lock_guard lock{gate_->mutex_};
-  auto& here = gate_->at(address_, loopback_, now);
-  if (loopback_)
+  auto& here = budget(now);
+  if (loopback_ || gateway_)
     return here.verifications.take(now);
   if (gate_->verifications_.wait_ms(now) != 0)
     return false;
@@ -164,18 +185,18 @@ bool admission::ticket::may_verify(steady_ms now) {
 
 bool admission::ticket::may_try(steady_ms now) {
   const std::lock_guard lock{gate_->mutex_};
-  return gate_->at(address_, loopback_, now).failures.wait_ms(now) == 0;
+  return budget(now).failures.wait_ms(now) == 0;
 }
 
 void admission::ticket::login_failed(steady_ms now) {
   const std::lock_guard lock{gate_->mutex_};
-  (void)gate_->at(address_, loopback_, now).failures.take(now);
+  (void)budget(now).failures.take(now);
 }
 
 bool admission::ticket::may_create_identity(steady_ms now) {
   const std::lock_guard lock{gate_->mutex_};
-  auto& here = gate_->at(address_, loopback_, now);
-  if (loopback_)
+  auto& here = budget(now);
+  if (loopback_ || gateway_)
     return here.identities.take(now);
   if (gate_->identities_.wait_ms(now) != 0)
     return false;

@@ -7,6 +7,9 @@
 // their own: tests, benches, reverse proxies and local programs all come from one address. They are lenient, but there
 // are some, and they do not count towards the total of the others.
 //
+// An authorized gateway has a budget of its own too. Its first login from an address is charged to that address, so naming
+// the key of a gateway gains a stranger nothing.
+//
 // An IPv6 address counts as its /64. Memory is bounded: at most addresses_max addresses are known; the rest share one
 // entry, so a flood from many addresses refuses more, never less.
 
@@ -16,6 +19,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -51,6 +55,7 @@ struct admission_limits {
 struct admission_settings {
   admission_limits remote;
   admission_limits loopback{4'096, 2'000, 600, 100};
+  admission_limits gateway{0, 2'000, 600, 1'000};  ///< its unauthenticated connections count for its address
   std::size_t connections_max = 20'000;   ///< all, attached or not
   double verifications_total = 500;       ///< a second, loopback not counted
   double identities_total = 50;           ///< a second, loopback not counted
@@ -63,6 +68,8 @@ admission_settings admission_settings_from(const node_settings& settings);
 
 /// Thread-safe; shared by all sessions.
 class admission : public std::enable_shared_from_this<admission> {
+  struct place;
+
 public:
   explicit admission(admission_settings settings) { set_limits(settings); }
   /// What addresses have used up stays used up.
@@ -83,8 +90,14 @@ public:
     [[nodiscard]] bool may_try(steady_ms now);
     void login_failed(steady_ms now);
     [[nodiscard]] bool may_create_identity(steady_ms now);
+    /// From now on it uses the budget of this authorized gateway, if that has last proved its key from this address.
+    void claim_gateway(const public_key& key);
+    void note_gateway_proof(const public_key& key, bool holds);
 
   private:
+    place& budget(steady_ms now);
+
+    std::optional<public_key> gateway_;
     std::shared_ptr<admission> gate_;
     std::string address_;
     bool loopback_;
@@ -119,18 +132,23 @@ private:
     bool loopback = false;
     token_bucket verifications{0, 0}, failures{0, 0}, identities{0, 0};
   };
+  struct gateway_place {
+    std::string address;
+    place budget;
+  };
   struct storm {
     steady_ms last{};
     std::uint64_t wait_ms = 0;
   };
   using storm_key = std::pair<permalink, std::string>;
-  void fit(place& one) const;
+  static void fit(place& one, const admission_limits& of);
   place& at(const std::string& address, bool loopback, steady_ms now);
   const admission_limits& limits(bool loopback) const { return loopback ? settings_.loopback : settings_.remote; }
 
   mutable std::mutex mutex_;
   admission_settings settings_;
   std::unordered_map<std::string, place> places_;
+  std::map<public_key, gateway_place> gateways_;
   std::map<storm_key, storm> storms_;
   std::map<digest, steady_ms> stale_until_;
   token_bucket verifications_{0, 0}, identities_{0, 0};

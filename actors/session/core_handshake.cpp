@@ -95,7 +95,7 @@ void session_core::log_in(mqtt::auth challenge) {
 }
 
 void session_core::take_proof(mqtt::auth& packet) {
-  if (auto task = login_.take_answer(packet))
+  if (auto task = login_.take_answer(packet, around_.gate))
     return log_in(std::move(*task));
   report(security_kind::malformed_packet, "auth");
   refuse(reason_code::protocol_error);

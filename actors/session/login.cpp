@@ -15,6 +15,9 @@ session_login::next session_login::take_connect(const mqtt::connect& packet, con
     if (with.gate.is_stale(*password_, with.now.steady))
       return disproved{security_kind::replayed_login, "again", {}, {}, false, true};
   }
+  if (const auto key = public_key::parse(packet.props.find_user(gateway_property).value_or(""));
+      key && facts.enhanced && with.reads.is_authorized_gateway(*key))
+    with.gate.claim_gateway(gateway_.emplace(*key));
   if (!with.gate.may_try(with.now.steady))
     return disproved{security_kind::rate_limit, "failed_logins", {}, {}, true};
   if (!with.gate.may_verify(with.now.steady))
@@ -76,10 +79,17 @@ void session_login::vouch_for_others(mqtt::connack& in, std::size_t packet_bytes
   known_nodes_.reset();
 }
 
-std::optional<signature_task> session_login::take_answer(const mqtt::auth& packet) {
+std::optional<signature_task> session_login::take_answer(const mqtt::auth& packet, session_gate& gate) {
   const auto method = packet.props.find_text(property_id::authentication_method);
   if (packet.code != mqtt::reason_code::continue_authentication || !method || *method != login_method)
     return std::nullopt;
+  if (gateway_) {
+    const auto given = signature::parse(packet.props.find_user(gateway_property).value_or(""));
+    const bool holds = given && verify(*gateway_, label::login_client, challenger_.transcript().encoded(), *given);
+    gate.note_gateway_proof(*gateway_, holds);
+    if (!holds)
+      return std::nullopt;
+  }
   const auto proof = packet.props.find_binary(property_id::authentication_data).value_or(bytes_view{});
   attempt_ = std::make_unique<proof_attempt>(
       challenger_.take_answer(proof, packet.props.find_user(invitation_property).value_or("")));

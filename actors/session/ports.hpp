@@ -65,6 +65,7 @@ public:
   virtual bool admits(const permalink&, const digest& /* invitation */, wall_ms) { return true; }
   /// Also if a restore has erased the identity without ever having it.
   virtual bool is_banned(const permalink&) { return false; }
+  virtual bool is_authorized_gateway(const public_key&) { return false; }
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
   /// As storage::resolve_erasure.
   virtual tl::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }
@@ -85,6 +86,9 @@ public:
   /// See admission::note_stale.
   virtual void note_stale(const digest&, steady_ms) {}
   virtual bool is_stale(const digest&, steady_ms) { return false; }
+  /// See admission::ticket.
+  virtual void claim_gateway(const public_key&) {}
+  virtual void note_gateway_proof(const public_key&, bool /* holds */) {}
   virtual void authenticated() = 0;
   virtual std::uint64_t storm_wait_ms(const session_key& key, steady_ms now) = 0;
 };

@@ -101,6 +101,7 @@ public:
                                                 const std::string& client_id, random_source& random);
   bool waiting() const { return transcript_.has_value(); }
   /// Only while waiting().
+  const login_transcript& transcript() const { return *transcript_; }
   proof_attempt take_answer(bytes_view answer, std::string_view invitation = {});
 
 private:

@@ -48,6 +48,8 @@ public:
   void login_failed(steady_ms now) override { ticket_->login_failed(now); }
   void note_stale(const digest& password, steady_ms now) override { gate_.note_stale(password, now); }
   bool is_stale(const digest& password, steady_ms now) override { return gate_.is_stale(password, now); }
+  void claim_gateway(const public_key& key) override { ticket_->claim_gateway(key); }
+  void note_gateway_proof(const public_key& key, bool holds) override { ticket_->note_gateway_proof(key, holds); }
   void authenticated() override { ticket_->authenticated(); }
   std::uint64_t storm_wait_ms(const session_key& key, steady_ms now) override {
     return gate_.storm_wait_ms(key.identity, key.client_id, now);

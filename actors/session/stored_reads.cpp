@@ -5,6 +5,7 @@
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
+#include "storage/views/gateways.hpp"
 #include "storage/views/vouchers.hpp"
 
 namespace signet {
@@ -74,6 +75,8 @@ bool stored_reads::admits(const permalink& who, const digest& invitation, wall_m
 }
 
 bool stored_reads::is_banned(const permalink& who) { return storage::read_person(txn(), who).banned; }
+
+bool stored_reads::is_authorized_gateway(const public_key& key) { return std::ranges::count(storage::read_gateways(txn()), key) > 0; }
 
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 

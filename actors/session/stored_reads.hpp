@@ -30,6 +30,7 @@ public:
   wall_ms watches_until(const permalink& who) override;
   bool admits(const permalink& who, const digest& invitation, wall_ms now) override;
   bool is_banned(const permalink& who) override;
+  bool is_authorized_gateway(const public_key& key) override;
   std::vector<voucher> vouchers(wall_ms now) override;
   tl::expected<std::optional<retention_command>, ec> settle(retention_command command) override;
   bool is_pruned(log_index index) override;

@@ -5,4 +5,4 @@ add_library(signet_client STATIC ${sources})
 target_link_libraries(signet_client PUBLIC signet_mqtt PRIVATE Boost::headers OpenSSL::SSL Threads::Threads signet_flags)
 
 signet_compile_by_room(signet_client)
-set_source_files_properties(transport.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # shares little, and takes long
+set_source_files_properties(websocket_transport.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # shares little, and takes long

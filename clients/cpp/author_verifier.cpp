@@ -1,7 +1,5 @@
 #include "clients/cpp/author_verifier.hpp"
 
-#include <thread>
-
 namespace signet::client_core {
 
 authorship author_verifier::verify(const delivered_message& message) {
@@ -39,7 +37,7 @@ void author_verifier::fetch_chain(const permalink& who) {
     if (!answer || (answer->code != "rate_limited" && answer->code != "overloaded"))
       break;
     last_lookup_ = fail(ec::overloaded, "the node is too busy to look up " + who.hex());
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    pause_for(std::chrono::milliseconds(100));
   }
 }
 

@@ -35,10 +35,10 @@ result<built_batch> export_batch(const own_lane& place, std::span<const unsigned
   if (auto appended = append_to_lane(*lane, place, messages); !appended)
     return tl::make_unexpected(appended.error());
   std::size_t end = 0;
-  auto batch = batch_of(place.between.key, lane->waiting, earlier <= repeated_max ? 0 : earlier, end);
+  auto batch = batch_of(*place.between.key, lane->waiting, earlier <= repeated_max ? 0 : earlier, end);
   const bool leaves_out = earlier > repeated_max || end != lane->waiting.size();
   if (leaves_out)
-    batch = batch_of(place.between.key, lane->waiting, earlier, end);
+    batch = batch_of(*place.between.key, lane->waiting, earlier, end);
   if (batch && end != lane->waiting.size())
     return fail(ec::too_large, "one batch takes at most 1024 messages and 1 MiB; ask for fewer with --count");
   if (batch && leaves_out)

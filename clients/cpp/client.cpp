@@ -37,7 +37,7 @@ std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properti
   std::vector<public_key> out;
   for (const auto& each : props)
     if (const auto* pair = std::get_if<mqtt::text_pair>(&each.value); pair && pair->first == voucher_property)
-      if (const auto said = parse_voucher(pair->second); said && said->by == node.node_key && verify(*said, node.cluster, system_clock().wall()))
+      if (const auto said = parse_voucher(pair->second); said && said->by == node.node_key && verify(*said, node.cluster, local_time()))
         out.push_back(said->key);
   return out;
 }
@@ -68,16 +68,16 @@ status client::send(const mqtt::packet& what) {
   auto raw = mqtt::encode(what, mqtt::role::client, mqtt::protocol_version::v5);
   if (!raw)
     return tl::make_unexpected(raw.error());
-  last_sent_ = std::chrono::steady_clock::now();
+  last_sent_ = in({});
   return transport_->write(*raw, in(options_.patience + std::chrono::milliseconds(raw->size())));  // a kB a second will do
 }
 
 status client::keep_alive() {
-  if (std::chrono::steady_clock::now() - last_sent_ < std::chrono::seconds(keep_alive_s / 2))
+  if (in({}) - last_sent_ < std::chrono::seconds(keep_alive_s / 2))
     return {};
   has_pinged_ = true;
   if (pinged_at_ <= last_received_)
-    pinged_at_ = std::chrono::steady_clock::now();
+    pinged_at_ = in({});
   return send(mqtt::pingreq{});
 }
 
@@ -99,7 +99,7 @@ result<std::optional<mqtt::packet>> client::receive(deadline until, bool waits) 
     }
     if (auto* problem = std::get_if<mqtt::decode_error>(&out))
       return fail(ec::malformed, "the node sent invalid MQTT data: " + std::string(problem->what));
-    const auto now = std::chrono::steady_clock::now();
+    const auto now = in({});
     if (decoder_.buffered() > 0)  // what counts is that a packet grows
       until = std::max(until, moving_until_);
     if (waits && now >= until)
@@ -110,7 +110,7 @@ result<std::optional<mqtt::packet>> client::receive(deadline until, bool waits) 
     if (!got)
       return tl::make_unexpected(got.error());
     if (!got->empty())
-      last_received_ = std::chrono::steady_clock::now();
+      last_received_ = in({});
     else if (!waits)
       return std::optional<mqtt::packet>{};
     if (decoder_.buffered() > 0 && !got->empty())
@@ -135,6 +135,8 @@ result<mqtt::packet> client::await(const std::function<bool(const mqtt::packet&)
 }
 
 status client::keep(mqtt::packet what) {
+  if (const auto* said = std::get_if<mqtt::puback>(&what); said && published_.contains(said->id))
+    published_[said->id] = {said->code, std::string(said->props.find_text(mqtt::property_id::reason_string).value_or(""))};
   auto* message = std::get_if<mqtt::publish>(&what);
   if (!message)
     return {};
@@ -164,7 +166,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (me.options_.client_id.empty())
     me.options_.client_id = random_client_id(who);
   me.device_ = key.public_half();
-  auto transport = client_transport::connect(*url, options.trust, in(options.patience), options.advice);
+  auto transport = options.open_transport ? options.open_transport(*url) : client_transport::connect(*url, options.trust, in(options.patience), options.advice);
   if (!transport)
     return tl::make_unexpected(transport.error());
   me.transport_ = std::move(*transport);
@@ -191,6 +193,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   const auto known = where.find_pin(options.url);
   hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
   hello.props.add_user("offers", "?").add_user("pulse", "1");
+  if (options.gateway_key)
+    hello.props.add_user(std::string(gateway_property), options.gateway_key->public_half().hex());
   if (auto sent = me.send(hello); !sent)
     return tl::make_unexpected(sent.error());
   auto is_login = [](const mqtt::packet& got) {
@@ -203,6 +207,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
       return fail(ec::not_invited, options.invitation.empty()
                                      ? who.name + " is not a member; " + options.advice.uninvited
                                      : "the invitation is mistyped, used up or expired, or the cluster is closed; ask its operator");
+    if (said.code == mqtt::reason_code::connection_rate_exceeded)
+      return fail(ec::not_authorized, "connection_rate_exceeded from " + options.url + " for " + who.name + "; " + options.advice.limited,
+                  error_cause::login_limited);
     if (said.code == mqtt::reason_code::use_another_server)
       return fail(ec::not_authorized, "the node at " + options.url + " has no quorum (use_another_server); use another node, or retry when a "
                                       "majority of the nodes is running and connected");
@@ -251,6 +258,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_data, encode(proof));
   if (hand_in && !options.invitation.empty())
     answer.props.add_user(std::string(invitation_property), options.invitation);
+  if (options.gateway_key)
+    answer.props.add_user(std::string(gateway_property), options.gateway_key->sign(label::login_client, transcript.encoded()).hex());
   if (auto sent = me.send(answer); !sent)
     return tl::make_unexpected(sent.error());
   auto second = me.await(is_login, "answer to the login");
@@ -260,6 +269,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
+  me.publishes_max_ = said->props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX);
   for (const std::string topic : {"readers", "file", "query", "account"})
     if (said->props.find_user("offers").value_or("").find(topic) != std::string_view::npos)
       me.json_topics_.insert("signet/v1/" + topic);
@@ -312,7 +322,7 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
   if (auto pin = where.find_pin(options.url))
     known = std::filesystem::exists(known_marker(who, pin->cluster));
   auto out = open(where, who, options, *key, !known, false);
-  if (!out && known && out.error().code == ec::not_authorized)
+  if (!out && known && out.error().code == ec::not_authorized && out.error().cause != error_cause::login_limited)
     out = open(where, who, options, *key, true, false);  // the cluster may have been founded anew
   if (!out && is_login_denied(out.error()))
     out = open_with_earlier_keys(where, who, options, *key, known, out.error());
@@ -359,21 +369,28 @@ status client::subscribe(const std::vector<std::string>& topics) {
 }
 
 result<client::acknowledged> client::publish(const std::string& topic, bytes payload) {
+  return start_publish(topic, std::move(payload)).and_then([&](mqtt::packet_id id) { return finish_publish(id); });
+}
+
+result<mqtt::packet_id> client::start_publish(const std::string& topic, bytes payload) {
   mqtt::publish request;
   request.quality = mqtt::qos::at_least_once;
   request.topic = topic;
   request.payload = std::move(payload);
   request.id = next_packet_id();
-  if (auto sent = send(request); !sent)
-    return tl::make_unexpected(sent.error());
-  auto answer = await([&](const mqtt::packet& got) {
+  const auto id = request.id;
+  published_[id] = std::nullopt;
+  return send(std::move(request)).map([&] { return id; });
+}
+
+result<client::acknowledged> client::finish_publish(mqtt::packet_id id) {
+  const auto is_puback = [&](const mqtt::packet& got) {
     auto* said = std::get_if<mqtt::puback>(&got);
-    return said && said->id == request.id;
-  }, "PUBACK");
-  if (!answer)
-    return tl::make_unexpected(answer.error());
-  const auto& said = std::get<mqtt::puback>(*answer);
-  return acknowledged{said.code, std::string(said.props.find_text(mqtt::property_id::reason_string).value_or(""))};
+    return said && said->id == id;
+  };
+  const auto answered = published_.at(id) ? status{} : await(is_puback, "PUBACK").and_then([&](mqtt::packet got) { return keep(std::move(got)); });
+  auto answer = published_.extract(id);
+  return answered.map([&] { return std::move(*answer.mapped()); });
 }
 
 std::optional<mqtt::publish> client::take_queued(std::string_view topic) {
@@ -400,7 +417,7 @@ status client::poll() {
     if (auto kept = keep(std::move(**got)); !kept)
       return kept;
   }
-  if (pinged_at_ > last_received_ && std::chrono::steady_clock::now() > pinged_at_ + options_.patience)
+  if (pinged_at_ > last_received_ && in({}) > pinged_at_ + options_.patience)
     return fail(ec::io, "the node at " + options_.url + " does not answer");
   return {};
 }

@@ -13,6 +13,9 @@
 
 namespace signet::client_core {
 
+class client;
+using login_result = result<std::unique_ptr<client>>;
+
 struct client_options {
   std::string url = "mqtt://127.0.0.1:1883";
   tls_trust trust;
@@ -23,6 +26,11 @@ struct client_options {
   std::optional<cluster_id> cluster{};         ///< a node of another cluster is neither pinned nor logged in to
   connection_advice advice{};
   bool needs_newest_keys = false;              ///< the login is denied if the home has rotated the identity since it was loaded
+  std::shared_ptr<const signing_key> gateway_key{};  ///< is proved in each login, for the budget of an authorized gateway
+  /// Lets a program with many identities decide when a failover_connection logs in. Null: at once.
+  std::function<login_result(const std::string& url, const std::function<login_result()>& log_in)> schedule_login{};
+  /// Null: client_transport::connect.
+  std::function<result<std::unique_ptr<client_transport>>(const node_url&)> open_transport{};
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.
@@ -56,6 +64,9 @@ public:
   };
   /// QoS 1. What arrives meanwhile waits for next().
   result<acknowledged> publish(const std::string& topic, bytes payload);
+  /// The same in two halves, for several at a time.
+  result<mqtt::packet_id> start_publish(const std::string& topic, bytes payload);
+  result<acknowledged> finish_publish(mqtt::packet_id id);
   /// The next publish from the node; nothing until the deadline. Acknowledge it with ack().
   /// With a topic, publishes on other topics stay queued.
   result<std::optional<mqtt::publish>> next(deadline until, std::string_view topic = {});
@@ -92,9 +103,13 @@ public:
   result<std::uint64_t> post(const std::string& topic, nlohmann::json request, bytes_view data = {});
   result<json_answer> answer_to(std::uint64_t id);
 
+  /// The time by which the cluster expires messages. It is this machine's time if that is about the same, or the node does not tell.
+  result<wall_ms> cluster_time();
+
   const pinned_node& node() const { return node_; }
   const public_key& device() const { return device_; }
   std::size_t packet_bytes_max() const { return packet_bytes_max_; }  ///< that the node takes
+  std::size_t publishes_max() const { return publishes_max_; }        ///< that may be unanswered
   std::chrono::milliseconds timeout() const { return options_.patience; }
 
 private:
@@ -126,7 +141,9 @@ private:
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;
   public_key device_;
-  std::size_t packet_bytes_max_ = 0;
+  std::map<mqtt::packet_id, std::optional<acknowledged>> published_;
+  std::optional<std::pair<wall_ms, deadline>> told_time_;  // and when it was told
+  std::size_t packet_bytes_max_ = 0, publishes_max_ = 1;
   mqtt::packet_id last_id_ = 0;
   std::uint64_t last_correlation_ = 0;
   bool has_pinged_ = false;

@@ -41,7 +41,7 @@ result<reading_key> make_reading_key(const own_identity& who, const cluster_id& 
 }
 
 std::uint64_t cluster_time_or_local(const readers_found& found) {
-  return found.cluster_time_ms != 0 ? found.cluster_time_ms : value(system_clock().wall());
+  return found.cluster_time_ms != 0 ? found.cluster_time_ms : value(local_time());
 }
 
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
@@ -99,7 +99,9 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
   const bool reads = how_it_reads(who) <= reads_with::signet;
   if (!reads && reading_key_files(who, cluster).empty())
     return {};
-  const auto device = where.load_key(who, key_purpose::sign);
+  // Without the lock, each connection of the identity would replace a key that is due.
+  const auto held = home::lock_briefly(who.directory);
+  const auto device = held.and_then([&](const home::lock&) { return where.load_key(who, key_purpose::sign); });
   const auto found = device.and_then([&](const signing_key&) { return find_readers(where, node, who.who()); });
   if (!found || !found->is_offered)
     return found.map([](const readers_found&) {});
@@ -122,7 +124,7 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
       return tl::make_unexpected(published.error());
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first && found->cluster_time_ms != 0)
-      note_key_end(file, {value(system_clock().wall()), found->cluster_time_ms});
+      note_key_end(file, {value(local_time()), found->cluster_time_ms});
   return {};
 }
 
@@ -147,7 +149,7 @@ status replace_reading_keys(const home& where, const own_identity& who, client& 
 void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
   for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
     const auto ended = read_key_end(file);
-    if (!ended || value(system_clock().wall()) < ended->local_ms + reading_key_grace_ms)
+    if (!ended || value(local_time()) < ended->local_ms + reading_key_grace_ms)
       continue;
     const auto found = find_readers(where, node, who.who());
     if (!found || found->cluster_time_ms == 0 || found->inbox_end > std::max(read_up_to, found->acknowledged))
@@ -162,6 +164,10 @@ void delete_old_reading_keys(const home& where, const own_identity& who, client&
 }
 
 result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster) {
+  std::error_code problem;
+  if (const std::filesystem::directory_iterator listing{who.directory / "reading", problem};
+      problem && problem != std::errc::no_such_file_or_directory)
+    return fail_with_errno("cannot list " + (who.directory / "reading").string(), problem.value());
   std::vector<reading_secret> out;
   for (const auto& [made, file] : reading_key_files(who, cluster)) {
     auto secret = read_secret_file(file, reading_key::size);

@@ -1,7 +1,6 @@
 #include "clients/cpp/failover_connection.hpp"
 
 #include <algorithm>
-#include <thread>
 
 namespace signet::client_core {
 
@@ -39,7 +38,8 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
   std::vector<std::string> skipped;
   for (std::size_t tried = 0; tried < urls_.size(); ++tried, preferred_ = (preferred_ + 1) % urls_.size()) {
     options_.url = urls_[preferred_];
-    auto node = client::connect(where_, who_, options_);
+    const auto log_in = [&] { return client::connect(where_, who_, options_); };
+    auto node = options_.schedule_login ? options_.schedule_login(options_.url, log_in) : log_in();
     if (node) {
       options_.cluster = (*node)->node().cluster;
       for (const auto& each : skipped)
@@ -48,7 +48,7 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
     }
     auto failure = node.error();
     if (failure.code == ec::not_authorized && !is_login_denied(failure))
-      failure.code = ec::not_leader;
+      failure.code = failure.cause == error_cause::login_limited ? ec::overloaded : ec::not_leader;
     if (urls_.size() > 1 && !is_exclusion(failure))
       skipped.push_back(options_.url + ": " + without_advice(cause_of(failure), options_.advice.unreachable));
     // One misconfigured node must not end the retries while another one may recover.
@@ -99,7 +99,7 @@ status failover_connection::run(const std::function<status(client&)>& work) {
     if (!is_transient(done.error().code) || is_login_denied(done.error()) || is_last)
       return done;
     if (gives_up_at) {
-      std::this_thread::sleep_for(pause);
+      pause_for(pause);
     } else {
       warn_("reconnecting: " + cause_of(done.error()));
       gives_up_at = in(timeout());

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <fstream>
 #include <sys/stat.h>
-#include <thread>
 
 namespace signet::client_core {
 namespace {
@@ -75,7 +74,7 @@ file_transfer::file_transfer(const own_identity& who, connector connect, std::ch
       on_progress_{std::move(on_progress)}, on_delay_{std::move(on_delay)} {}
 
 status file_transfer::with_retries(const std::function<status()>& work) {
-  for (gives_up_at_ = in(3 * timeout_);; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+  for (gives_up_at_ = in(3 * timeout_);; pause_for(std::chrono::milliseconds(200))) {
     auto done = node_ ? work() : connect_().and_then([&](std::unique_ptr<client> node) {
       node_ = std::move(node);
       return work();

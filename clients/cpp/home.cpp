@@ -2,6 +2,7 @@
 
 #include "clients/cpp/home.hpp"
 
+#include "clients/cpp/runtime.hpp"
 #include "messages/util/json_input.hpp"
 #include "messages/envelope/saved_text.hpp"
 
@@ -11,13 +12,14 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace signet::client_core {
 namespace fs = std::filesystem;
 namespace {
 
-constexpr std::size_t lane_file_bytes_max = 256 << 20;
+constexpr std::size_t lane_file_bytes_max = 256 << 20, json_file_bytes_max = 32 << 20;
 
 bool good_name(const std::string& name) {
   return !name.empty() && name.size() <= 64 && name.front() != '.' && name.front() != '-' &&
@@ -82,6 +84,14 @@ result<std::vector<bytes>> read_versions(const fs::path& directory) {
 
 } // namespace
 
+status check_same_user(const fs::path& path) {
+  struct stat about {};
+  if (::geteuid() != 0 || ::stat(path.c_str(), &about) != 0 || about.st_uid == 0)
+    return {};
+  return fail(ec::configuration, path.string() + " belongs to the user with id " + std::to_string(about.st_uid) +
+                                   ", who could not read what root writes; run this command as that user, with: runuser -u USER -- signet ...");
+}
+
 status write_file(const fs::path& file, bytes_view content, bool replace) {
   auto temporary = file;
   temporary += ".new-" + std::to_string(::gettid());  // threads of one process may share a home
@@ -124,8 +134,8 @@ result<bytes> read_file(const fs::path& file, std::size_t bytes_max) {
   if (std::error_code ignored; fs::is_directory(file, ignored))
     return fail(ec::configuration, file.string() + " is a directory; name a file");
   std::ifstream in(file, std::ios::binary | std::ios::ate);
-  if (!in)
-    return fail(ec::not_found, file.string());
+  if (const int why = errno; !in)
+    return why == ENOENT || why == ENOTDIR ? fail(ec::not_found, file.string()) : fail_with_errno(file.string(), why);
   const auto size = static_cast<std::size_t>(in.tellg());
   if (size > bytes_max)
     return fail(ec::too_large, file.string() + ", at most " + std::to_string(bytes_max) + " bytes");
@@ -265,11 +275,11 @@ result<permalink> home::resolve(const std::string& who) const {
     return own->who();
   if (own.error().code == ec::wrong_format)
     return tl::make_unexpected(own.error());
-  const auto named = aliases();
-  if (auto found = named.find(who); found != named.end())
+  const auto named = read_aliases();
+  if (!named)
+    return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\", because " + named.error().context);
+  if (auto found = named->find(who); found != named->end())
     return found->second;
-  if (const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20); saved && !parse_json(as_text(*saved)).is_object())
-    return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\", because " + (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
   return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\": it is neither a permalink (64 hexadecimal digits) nor a name known in " +
                                       directory_.string() + "; use the permalink, or define an alias with: signet id alias " + who +
                                           " PERMALINK");
@@ -294,30 +304,41 @@ std::string home::look_for_name(const permalink& who) const {
   return who.hex();
 }
 
-std::map<std::string, permalink> home::aliases() const {
+result<std::map<std::string, permalink>> home::read_aliases() const {
   std::map<std::string, permalink> out;
-  if (auto raw = read_saved_text(directory_ / "aliases.json", 1 << 20))
-    if (auto parsed = parse_json(as_text(*raw)); parsed.is_object())
-      for (const auto& [name, hex] : parsed.items())
-        if (auto who = hex.is_string() ? permalink::parse(hex.get<std::string>()) : std::nullopt)
-          out.emplace(name, *who);
+  const auto raw = read_saved_text(directory_ / "aliases.json", json_file_bytes_max);
+  if (!raw && raw.error().code == ec::not_found)
+    return out;
+  if (!raw)
+    return fail(raw.error(), "the aliases cannot be read: " + raw.error().context);
+  const auto parsed = parse_json(as_text(*raw));
+  if (!parsed.is_object())
+    return fail(ec::configuration, (directory_ / "aliases.json").string() + " is not a JSON object; correct that file");
+  for (const auto& [name, hex] : parsed.items())
+    if (auto who = hex.is_string() ? permalink::parse(hex.get<std::string>()) : std::nullopt)
+      out.emplace(name, *who);
   return out;
 }
 
-status home::set_alias(const std::string& name, const permalink& who) const {
-  if (!good_name(name))
-    return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
-  if (std::filesystem::exists(identity_directory(name) / "v1"))
-    return fail(ec::configuration, "\"" + name + "\" is an identity of yours; choose another name");
+status home::set_alias(const std::string& name, const permalink& who) const { return set_aliases({{name, who}}); }
+
+status home::set_aliases(const std::map<std::string, permalink>& added) const {
+  for (const auto& [name, who] : added) {
+    if (!good_name(name))
+      return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
+    if (std::filesystem::exists(identity_directory(name) / "v1"))
+      return fail(ec::configuration, "\"" + name + "\" is an identity of yours; choose another name");
+  }
   const auto held = lock_json_file("aliases.json");
   if (!held)
     return tl::make_unexpected(held.error());
   // Entries that are no permalinks stay, so that a typing mistake in one can still be corrected.
-  const auto saved = read_saved_text(directory_ / "aliases.json", 1 << 20);
+  const auto saved = read_saved_text(directory_ / "aliases.json", json_file_bytes_max);
   if (!saved && saved.error().code != ec::not_found)
     return tl::make_unexpected(saved.error());
   auto all = saved ? parse_json(as_text(*saved)) : nlohmann::json::object();
-  all[name] = who.hex();
+  for (const auto& [name, who] : added)
+    all[name] = who.hex();
   return write_file(directory_ / "aliases.json", as_bytes(all.dump(2) + "\n"), true);
 }
 
@@ -361,7 +382,7 @@ bool home::has_version(const permalink& who, std::size_t number) const {
 
 namespace {
 nlohmann::json read_pins(const fs::path& home) {
-  const auto raw = read_saved_text(home / "clusters.json", 1 << 20);
+  const auto raw = read_saved_text(home / "clusters.json", json_file_bytes_max);
   auto all = raw ? parse_json(as_text(*raw)) : nlohmann::json{};
   return all.is_object() ? all : nlohmann::json::object();
 }
@@ -516,12 +537,28 @@ home::lock::~lock() {
 result<home::lock> home::lock_lanes(const own_identity& whose) const { return lock_file(whose.directory / "lock"); }
 
 result<home::lock> home::lock_json_file(const std::string& name) const {
+  if (const auto owned = check_same_user(directory_ / name); !owned)
+    return tl::make_unexpected(owned.error());
   auto held = check_home_format(directory_).and_then([&] { return make_directory(directory_); }).and_then([&] {
     return lock_file(directory_ / "lock");
   });
-  const auto raw = read_saved_text(directory_ / name, 1 << 20);
+  const auto raw = read_saved_text(directory_ / name, json_file_bytes_max);
   if (held && (raw ? !parse_json(as_text(*raw)).is_object() : raw.error().code != ec::not_found))
     return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");
+  return held;
+}
+
+result<home::lock> home::lock_briefly(const fs::path& path) {
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0)
+    return fail_with_errno(path.string(), errno);
+  lock held(descriptor);
+  for (const auto until = in(std::chrono::seconds{30}); ::flock(descriptor, LOCK_EX | LOCK_NB) != 0; pause_for(std::chrono::milliseconds{5})) {
+    if (errno != EWOULDBLOCK && errno != EINTR)
+      break;  // some network file systems lock only what is open for writing
+    if (in({}) > until || runtime::current().is_interrupted())
+      return fail(ec::overloaded, "another connection keeps " + path.string() + " locked");
+  }
   return held;
 }
 

@@ -83,7 +83,12 @@ public:
   result<permalink> resolve(const std::string& who) const;
   /// Calls somebody else by a name. configuration: not a name, or the name of an own identity.
   status set_alias(const std::string& name, const permalink& who) const;
-  std::map<std::string, permalink> aliases() const;
+  /// The same for many names, with one write.
+  status set_aliases(const std::map<std::string, permalink>& added) const;
+  /// It fails if their file exists and cannot be read.
+  result<std::map<std::string, permalink>> read_aliases() const;
+  /// For showing names: none after a failure.
+  std::map<std::string, permalink> aliases() const { return read_aliases().value_or(std::map<std::string, permalink>{}); }
   /// For people: the name, if this home knows one, else the permalink.
   std::string name_of(const permalink& who) const;
 
@@ -119,6 +124,8 @@ public:
     int descriptor_;
   };
   result<lock> lock_lanes(const own_identity& whose) const;
+  /// Locks a directory that exists. It does not block its thread, on which the holder of the lock may run too.
+  static result<lock> lock_briefly(const std::filesystem::path& path);
   static result<lock> lock_file(const std::filesystem::path& file);
 
 private:
@@ -132,6 +139,8 @@ private:
   mutable std::map<permalink, std::string> names_found_;  // looking reads and verifies every identity of this home
 };
 
+/// Fails if root would write below this path of another user, who could not read the new files.
+status check_same_user(const std::filesystem::path& path);
 /// Whole files: temporary file, fsync, rename, fsync of the directory.
 status write_file(const std::filesystem::path& file, bytes_view content, bool replace);
 result<bytes> read_file(const std::filesystem::path& file, std::size_t bytes_max);

@@ -56,6 +56,8 @@ result<pinned_node> find_token_node(const home& where, const own_identity& who, 
 
 result<key_rotation> rotate_identity(const home& where, const own_identity& old, const client_options& options,
                                      const warning_handler& warn) {
+  if (const auto owned = check_same_user(old.directory); !owned)
+    return tl::make_unexpected(owned.error());
   // The login uses the old key, because the cluster does not know the new one yet.
   const auto node = client::connect(where, old, options);
   // The encryption keys are replaced first, so that the new signing key never announces one that may have leaked.

@@ -60,7 +60,8 @@ void inbox::rewind() {
 
 status inbox::subscribe(client& node) {
   auto reader = inbox_reader::subscribe(where_, who_, node,
-                                        {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_});
+                                        {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_},
+                                        reader_ ? &*reader_ : nullptr);
   if (!reader)
     return tl::make_unexpected(reader.error());
   reader_.emplace(std::move(*reader));

@@ -40,6 +40,11 @@ public:
   bool is_cursor_held() const { return !holding_cursor_.empty(); }
   /// Of an unacknowledged message. 0: it does not expire.
   wall_ms expiry_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
+  /// See message_opener::unload_keys().
+  void unload_keys() {
+    if (reader_)
+      reader_->unload_keys();
+  }
   /// Reads without waiting. False: receive() has nothing to do until the socket of the connection is readable.
   bool needs_receive();
 

@@ -17,8 +17,10 @@ inbox_reader::inbox_reader(const home& where, const own_identity& who, client& n
     : where_{where}, who_{who}, node_{node}, how_{std::move(how)}, history_{std::move(history)}, authors_{where, &node},
       opener_{where} {}
 
-result<inbox_reader> inbox_reader::subscribe(const home& where, const own_identity& who, client& node, settings how) {
-  auto history = read_history::begin(who.who(), who.directory, node.device(), node.node().cluster);
+result<inbox_reader> inbox_reader::subscribe(const home& where, const own_identity& who, client& node, settings how,
+                                             const inbox_reader* earlier) {
+  auto history = read_history::begin(who.who(), who.directory, node.device(), node.node().cluster,
+                                     earlier ? &earlier->history_ : nullptr);
   if (!history)
     return tl::make_unexpected(history.error());
   if (how.announces_key && how_it_reads(who) != reads_with::no_key)
@@ -85,7 +87,7 @@ void inbox_reader::announce_key() {
 }
 
 void inbox_reader::maintain_keys(inbox_position read_up_to) {
-  if (std::chrono::steady_clock::now() <= next_maintenance_)
+  if (in({}) <= next_maintenance_)
     return;
   announce_key();
   if (value(how_.from) == 0)

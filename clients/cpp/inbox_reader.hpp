@@ -21,8 +21,10 @@ public:
     inbox_position from{};      ///< 0: behind the cursor
     warning_handler warn;
   };
-  /// Takes over the inbox of this device. The arguments must outlive the reader.
-  static result<inbox_reader> subscribe(const home& where, const own_identity& who, client& node, settings how);
+  /// Takes over the inbox of this device. The arguments must outlive the reader. With the reader of an `earlier`
+  /// connection, only the changes of the history are read.
+  static result<inbox_reader> subscribe(const home& where, const own_identity& who, client& node, settings how,
+                                        const inbox_reader* earlier = nullptr);
 
   /// All entries of a delivery, with signatures, authors and order verified; or why an honest node cannot have sent it.
   /// After a failure the connection must not be read any further.
@@ -33,6 +35,7 @@ public:
   result<opened_message> open(const delivered_message& message) {
     return opener_.open(message, authors_.status_of_signer(message));
   }
+  void unload_keys() { opener_.unload_keys(); }
   read_history& history() { return history_; }
 
   /// Moves the cursor. Save the history first.

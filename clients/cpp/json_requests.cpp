@@ -2,8 +2,6 @@
 #include "clients/cpp/client.hpp"
 #include "messages/util/json_input.hpp"
 
-#include <thread>
-
 namespace signet::client_core {
 namespace {
 
@@ -61,12 +59,27 @@ result<client::json_answer> client::answer_to(std::uint64_t id) {
 }
 
 result<client::json_answer> client::ask_json(const std::string& topic, const nlohmann::json& request) {
-  for (const auto until = in(options_.patience);; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {
+  for (const auto until = in(options_.patience);; pause_for(std::chrono::milliseconds(100))) {
     auto out = post(topic, request).and_then([&](std::uint64_t id) { return answer_to(id); });
-    if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) ||
-        std::chrono::steady_clock::now() > until)
+    if (out && topic == "readers" && out->fields.contains("time_ms") && out->fields["time_ms"].is_number_unsigned())
+      told_time_ = {wall_ms{out->fields["time_ms"].get<std::uint64_t>()}, in({})};
+    if (out || (out.error().code != ec::rate_limited && out.error().code != ec::overloaded) || in({}) > until)
       return out;
   }
+}
+
+result<wall_ms> client::cluster_time() {
+  using namespace std::chrono_literals;
+  if (!told_time_ || in({}) > told_time_->second + 10s)
+    if (const auto asked = ask_json("readers", nlohmann::json::object());
+        !asked && asked.error().code != ec::wrong_format)
+      return tl::make_unexpected(asked.error());
+  const auto local = local_time();
+  if (!told_time_)
+    return local;
+  constexpr std::uint64_t tolerance_ms = 250;
+  const wall_ms estimate{value(told_time_->first) + static_cast<std::uint64_t>((in({}) - told_time_->second) / 1ms)};
+  return value(std::max(local, estimate)) - value(std::min(local, estimate)) <= tolerance_ms ? local : estimate;
 }
 
 } // namespace signet::client_core

@@ -11,7 +11,7 @@ std::optional<opened_box> open_own_box(const lane_file::pending& message, const 
   const auto keys = load_reading_keys(of.between.who, of.cluster);
   if (!header || !object || !keys || object->type != private_type)
     return std::nullopt;
-  auto box = open_box(object->body, *header, of.between.key.public_half(), *keys);
+  auto box = open_box(object->body, *header, of.between.key->public_half(), *keys);
   return box ? std::optional{std::move(*box)} : std::nullopt;
 }
 

@@ -8,12 +8,12 @@ namespace {
 
 /// Is this what the node has to say of these messages? Another receipt, or one that leaves some of them out, says
 /// nothing of them.
-bool is_about(const receipt& said, const built_batch& batch, std::span<const lane_file::pending> sent) {
+bool is_about(const receipt& said, const built_batch& batch) {
   if (!said.problem.empty())
     return said.lines.empty() && (said.root.is_zero() || said.root == batch.root);
   return said.root == batch.root &&
-         std::equal(said.lines.begin(), said.lines.end(), sent.begin(), sent.end(),
-                    [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each.link; });
+         std::equal(said.lines.begin(), said.lines.end(), batch.links.begin(), batch.links.end(),
+                    [](const auto& line, const auto& each) { return line.link.is_zero() || line.link == each; });
 }
 
 struct stop_classifier {
@@ -41,12 +41,19 @@ status lane_delivery::load() {
   return place_.load().map([&](lane_file loaded) { lane_ = std::move(loaded); });
 }
 
-status lane_delivery::append(std::span<const unsigned_message> messages, std::span<const reading_key> readers) {
-  auto stored = append_to_lane(lane_, place_, messages, readers).and_then([&] { return place_.save(lane_); });
+status lane_delivery::append(std::span<const unsigned_message> messages, std::span<const reading_key> readers,
+                             std::optional<wall_ms> cluster_time) {
+  auto stored =
+      append_to_lane(lane_, place_, messages, readers, cluster_time).and_then([&] { return place_.save(lane_); });
   if (stored)
     counted_.kept = messages.size();
   has_delivered_ = false;
   return stored;
+}
+
+status lane_delivery::take_published(std::span<const receipt::line> lines) {
+  take(lines);
+  return place_.save(lane_);
 }
 
 lane_delivery::delivery_result lane_delivery::deliver(client& node) {
@@ -60,16 +67,24 @@ lane_delivery::delivery_result lane_delivery::deliver(client& node) {
   return {std::move(stopped), place_.save(lane_)};
 }
 
-tl::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const built_batch& batch, std::size_t count) {
+tl::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const built_batch& batch) {
   // A receipt that refused an earlier attempt with the same bytes must not be taken for the answer to this one.
   while (const auto stale = node.take_queued(receipts_topic))
     (void)node.ack(*stale);
-  const auto acked = node.publish("signet/v1/outbox", batch.serialised);
+  const auto id = node.start_publish(outbox_topic, batch.serialised);
+  if (!id)
+    return tl::make_unexpected(outcome_unknown{id.error().context});
+  return await_receipt(node, *id, batch, reason_);
+}
+
+tl::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
+                                                   std::string& reason) {
+  const auto acked = node.finish_publish(id);
   if (!acked)
     return tl::make_unexpected(outcome_unknown{acked.error().context});
-  reason_ = acked->reason;
-  if (acked->code == mqtt::reason_code::quota_exceeded || reason_ == "no_quorum")
-    return tl::make_unexpected(batch_not_taken{acked->code, reason_});
+  reason = acked->reason;
+  if (acked->code == mqtt::reason_code::quota_exceeded || reason == "no_quorum")
+    return tl::make_unexpected(batch_not_taken{acked->code, reason});
   for (const auto until = in(node.timeout());;) {
     const auto got = node.next(until, receipts_topic);
     if (!got)
@@ -78,7 +93,7 @@ tl::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const 
       return tl::make_unexpected(outcome_unknown{"timed out waiting for the receipt"});
     (void)node.ack(**got);
     auto answer = open_receipt((*got)->payload);
-    if (!answer || !is_about(*answer, batch, std::span(lane_.waiting).first(count)))
+    if (!answer || !is_about(*answer, batch))
       continue;
     if (!answer->problem.empty())
       return tl::make_unexpected(batch_refused{answer->problem, answer->retry_after_ms});
@@ -106,12 +121,26 @@ void lane_delivery::take(std::span<const receipt::line> lines) {
   count_off(lane_.waiting.size(), counted_.accepted);
 }
 
+/// A node closes the connection for a packet above its limit, so the message is refused here.
+lane_delivery::stop lane_delivery::refuse_too_large(client& node) {
+  // It may have been accepted before the limit was lowered.
+  const auto end = ask_lane_end(node, place_.between.recipient);
+  if (!end)
+    return outcome_unknown{"a message exceeds the node's packet limit, and the node does not say whether it has it"};
+  if (take_accepted(end))
+    return std::nullopt;
+  reason_ = "the node's limits.inbound_packet_bytes is " + std::to_string(node.packet_bytes_max());
+  return refuse_first({{outcome_code::too_large, {}, {}}, lane_.waiting.front().link});
+}
+
 lane_delivery::stop lane_delivery::send_batch(client& node) {
+  if (batched_size(lane_.waiting.front()) > batch_capacity(node.packet_bytes_max()))
+    return refuse_too_large(node);
   std::size_t count = 0;
-  const auto batch = batch_of(place_.between.key, lane_.waiting, 0, count);
+  const auto batch = batch_of(*place_.between.key, lane_.waiting, 0, count, node.packet_bytes_max());
   if (!batch)
     return batch.error();
-  const auto answer = publish(node, *batch, count);
+  const auto answer = publish(node, *batch);
   if (!answer)
     return answer.error();
   const auto refused =
@@ -220,6 +249,13 @@ status lane_delivery::refuse_waiting(std::size_t resent) {
   lane_.take(resent);
   lane_.refuse(lane_.waiting.size());
   return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
+}
+
+std::size_t lane_delivery::taken_bytes() const {
+  std::size_t size = 0;
+  for (const auto& each : lane_.taken)
+    size += sizeof each + each.body.size();
+  return size;
 }
 
 status lane_delivery::forget_refused() {

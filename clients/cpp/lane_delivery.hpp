@@ -44,6 +44,12 @@ using delivery_stop = std::variant<error, outcome_unknown, batch_not_taken, batc
 /// An error if the connection should be replaced; otherwise the reason, which would be the same at every node.
 result<std::string> classify_stop(const delivery_stop& stop);
 
+inline const std::string outbox_topic = "signet/v1/outbox";
+/// Waits for the answer to a batch that client::start_publish() has sent. Answers come in the order of their batches.
+/// `reason` receives that of the PUBACK.
+tl::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
+                                                   std::string& reason);
+
 /// Whether this refusal removes one message from its lane and lets the others continue.
 bool is_about_contents(outcome_code code);
 
@@ -57,7 +63,12 @@ public:
   /// Reads what earlier calls and processes have left. It must precede append() and deliver().
   status load();
   /// Signs these messages and stores them durably. After a failure, call load() again.
-  status append(std::span<const unsigned_message> messages, std::span<const reading_key> readers);
+  status append(std::span<const unsigned_message> messages, std::span<const reading_key> readers,
+                std::optional<wall_ms> cluster_time);
+  /// For a caller that has published the first waiting messages itself: the node has accepted these.
+  status take_published(std::span<const receipt::line> lines);
+  /// For the same caller, before it leaves the others to deliver().
+  void note_published() { has_delivered_ = true; }
 
   struct delivery_result {
     std::optional<delivery_stop> stopped; ///< nothing: no message waits any more
@@ -74,6 +85,8 @@ public:
   /// Gives up the lane's history, and signs the waiting messages again as the successors of `end`. Call it only if the
   /// cluster has shown that it cannot accept them under their present numbers.
   status continue_after(const lane_tail& end);
+  /// The size of the accepted messages that the lane keeps.
+  std::size_t taken_bytes() const;
   const lane_tail& tail() const { return lane_.tail; }
 
   /// Of the messages that append() was given.
@@ -86,7 +99,8 @@ public:
 private:
   using stop = std::optional<delivery_stop>;
   stop send_batch(client& node);
-  tl::expected<receipt, delivery_stop> publish(client& node, const built_batch& batch, std::size_t count);
+  stop refuse_too_large(client& node);
+  tl::expected<receipt, delivery_stop> publish(client& node, const built_batch& batch);
   void notify(std::size_t index, const receipt::line& line);
   void take(std::span<const receipt::line> lines);
   /// Whether the first waiting message is worth sending again.

@@ -1,6 +1,7 @@
 #include "clients/cpp/lane_signing.hpp"
 
 #include "clients/cpp/unsent.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -45,7 +46,7 @@ result<correspondence> find_correspondence(const home& where, const std::string&
   auto key = where.load_key(*who, key_purpose::sign);
   if (!key)
     return tl::make_unexpected(key.error());
-  return correspondence{std::move(*who), *recipient, std::move(*key)};
+  return correspondence{std::move(*who), *recipient, std::make_shared<const signing_key>(std::move(*key))};
 }
 
 void unsigned_message::attach(attachment_metadata uploaded) {
@@ -58,23 +59,22 @@ void unsigned_message::attach(attachment_metadata uploaded) {
 }
 
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
-                      std::span<const reading_key> readers) {
+                      std::span<const reading_key> readers, std::optional<wall_ms> cluster_time) {
   message_draft draft;
   draft.cluster = of.cluster;
   draft.author = of.between.who.who();
   draft.recipient = of.between.recipient;
-  std::optional<box_key> key;
+  draft.time = cluster_time && !SIGNET_BUG("TTL_FROM_LOCAL_CLOCK") ? *cluster_time : local_time();
   for (const auto& each : messages) {
-    if (!of.owner)
-      key.reset();
+    std::optional<box_key> own_key;
+    auto& key = of.owner ? of.owner->shared_key : own_key;
     draft.type = each.type;
     draft.file = each.file;
     draft.content_type = each.content_type;
     draft.reply_to = each.reply_to;
-    draft.time = system_clock().wall();
     draft.expires = wall_ms{each.ttl_s == 0 ? 0 : value(draft.time) + std::uint64_t{each.ttl_s} * 1'000};
     draft.body = to_bytes(as_bytes(each.body));
-    auto made = make_for(readers, draft, of.between.key.public_half(), lane.tail, key);
+    auto made = make_for(readers, draft, of.between.key->public_half(), lane.tail, key);
     if (!made)
       return tl::make_unexpected(made.error());
     lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body), {}, each.tag});
@@ -84,7 +84,7 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
 
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
                   std::span<const reading_key> readers) {
-  const auto& signer = of.between.key.public_half();
+  const auto& signer = of.between.key->public_half();
   for (const auto& each : messages) {
     if (is_unsent(of.between.who, each.link))
       continue;
@@ -134,13 +134,20 @@ bool is_private(const lane_file::pending& message) {
   return read_object(message.body).value_or(message_object{}).type == private_type;
 }
 
+std::size_t batch_capacity(std::size_t packet_bytes_max) {
+  constexpr std::size_t framing_bytes = 256, largest_packet = batch_bytes_max - 4'864;
+  if (SIGNET_BUG("PACKET_LIMIT_IGNORED"))
+    packet_bytes_max = largest_packet;
+  return std::clamp(packet_bytes_max, framing_bytes, largest_packet) - framing_bytes;
+}
+
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
-                             std::size_t& end) {
+                             std::size_t& end, std::size_t packet_bytes_max) {
   std::vector<built_message> messages;
-  std::size_t size = 1024;
+  std::size_t size = 0;
   for (end = begin; end < waiting.size() && messages.size() < batch_messages_max; ++end) {
-    size += waiting[end].body.size() + 16;
-    if (size > batch_bytes_max - 4096 && !messages.empty())
+    size += batched_size(waiting[end]);
+    if (size > batch_capacity(packet_bytes_max) && !messages.empty())
       break;
     messages.push_back({waiting[end].body, waiting[end].link});
   }

@@ -11,7 +11,7 @@ namespace signet::client_core {
 struct correspondence {
   own_identity who;
   permalink recipient;
-  signing_key key;
+  std::shared_ptr<const signing_key> key;
 };
 result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to);
 
@@ -21,9 +21,11 @@ public:
   virtual ~lane_owner() = default;
   virtual result<lane_file> load() = 0;
   virtual status save(const lane_file& lane) = 0;
-  /// The private messages of one append_to_lane() share a key, which saves its public-key operations. A key must never
-  /// encrypt two contents for one place in the lane, so a message that is signed again gets a new key for these.
+  /// The private messages of append_to_lane() share `shared_key`, which saves its public-key operations. A key must
+  /// never encrypt two contents for one place in the lane, so a message that is signed again gets a new key for these.
   virtual std::span<const reading_key> present_readers() const = 0;
+  /// The owner resets it when the readers change, and whenever a number of the lane may be used again.
+  std::optional<box_key> shared_key;
 };
 
 /// Where one lane is kept.
@@ -34,11 +36,11 @@ struct own_lane {
   lane_owner* owner = nullptr; ///< null: the lane is a file in `where`
 
   result<lane_file> load() const {
-    return owner ? owner->load() : where.load_lane(between.who, between.key.public_half(), cluster, between.recipient);
+    return owner ? owner->load() : where.load_lane(between.who, between.key->public_half(), cluster, between.recipient);
   }
   status save(const lane_file& lane) const {
     return owner ? owner->save(lane)
-                 : where.save_lane(between.who, between.key.public_half(), cluster, between.recipient, lane);
+                 : where.save_lane(between.who, between.key->public_half(), cluster, between.recipient, lane);
   }
 };
 
@@ -57,17 +59,20 @@ struct unsigned_message {
 
 /// Signs the next messages of a lane; in the clear if there are no readers. Save the lane before anything leaves: after
 /// a crash, or when the outcome is not known, the identical bytes are sent again, never another message under the same
-/// number.
+/// number. They carry `cluster_time` if that is known, and their TTL counts from it.
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
-                      std::span<const reading_key> readers = {});
+                      std::span<const reading_key> readers = {}, std::optional<wall_ms> cluster_time = std::nullopt);
 /// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
 /// left out. With `readers`, the private ones get a new key for these.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
                   std::span<const reading_key> readers = {});
 bool is_private(const lane_file::pending& message);
+/// What a message takes in a batch, and how much of that fits into a packet of this size.
+inline std::size_t batched_size(const lane_file::pending& message) { return message.body.size() + 16; }
+std::size_t batch_capacity(std::size_t packet_bytes_max);
 /// As many of `waiting` from `begin` on as one batch takes.
 result<built_batch> batch_of(const signing_key& key, const std::vector<lane_file::pending>& waiting, std::size_t begin,
-                             std::size_t& end);
+                             std::size_t& end, std::size_t packet_bytes_max = batch_bytes_max);
 /// Where the lane to this recipient ends at the node. Nothing: it does not tell.
 std::optional<lane_tail> ask_lane_end(client& node, const permalink& recipient);
 /// How many of the waiting messages a lane with this end holds. Only a matching link counts.

@@ -30,6 +30,8 @@ public:
   explicit message_opener(const home& where) : where_{where} {}
   /// An error: a key of the home cannot be loaded.
   result<opened_message> open(const delivered_message& message, device_status signer);
+  /// Frees their protected memory, of which a process has a limited amount. open() loads them again.
+  void unload_keys() { keys_.clear(); }
 
 private:
   status load_keys(const message_header& of);

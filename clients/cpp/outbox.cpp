@@ -77,7 +77,7 @@ status outbox::open() {
 
 result<correspondence> outbox::correspondence_with(const permalink& recipient) const {
   return where_.load_key(who_, key_purpose::sign).map([&](signing_key key) {
-    return correspondence{who_, recipient, std::move(key)};
+    return correspondence{who_, recipient, std::make_shared<const signing_key>(std::move(key))};
   });
 }
 
@@ -116,7 +116,12 @@ result<std::vector<clients::receipt>> outbox::send(const std::string& to, std::s
 result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspondence& between,
                                                                 std::span<const unsigned_message> messages,
                                                                 std::span<const reading_key> readers) {
-  const auto lock = where_.lock_lanes(who_);
+  std::optional<wall_ms> cluster_time;
+  const auto find_time = [&](client& node) {
+    return node.cluster_time().map([&](wall_ms found) { cluster_time = found; });
+  };
+  const auto asked = std::ranges::any_of(messages, &unsigned_message::ttl_s) ? run(find_time) : status{};
+  const auto lock = asked.and_then([&] { return where_.lock_lanes(who_); });
   if (!lock)
     return tl::make_unexpected(lock.error());
   std::vector<clients::receipt> out;
@@ -129,7 +134,7 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
   };
   lane_delivery lane{{where_, between, connection_.cluster()}, on_outcome, warn_};
   const auto stored = lane.load().and_then([&] { return check_capacity(lane.waiting(), messages); }).and_then([&] {
-    return lane.append(messages, readers);
+    return lane.append(messages, readers, cluster_time);
   });
   if (!stored)
     return tl::make_unexpected(stored.error());
@@ -181,7 +186,7 @@ result<std::vector<clients::receipt>> outbox::flush() {
   const auto lock = where_.lock_lanes(who_);
   auto between = lock.and_then([&](const home::lock&) { return correspondence_with({}); });
   const auto recipients = between.and_then([&](const correspondence& own) {
-    return where_.lane_recipients(who_, own.key.public_half(), connection_.cluster());
+    return where_.lane_recipients(who_, own.key->public_half(), connection_.cluster());
   });
   if (!recipients)
     return tl::make_unexpected(recipients.error());

@@ -1,7 +1,6 @@
 #include "clients/cpp/proof_requests.hpp"
 
 #include "messages/proofs.hpp"
-#include <thread>
 
 namespace signet::client_core {
 
@@ -32,7 +31,7 @@ result<std::string> request_proof(client& node, const std::string& request, std:
     if (in(pause) > until)
       return fail(ec::not_found, "the proof is not available yet (" + refused->reason +
                                      "); try again in a few seconds, or wait longer");
-    std::this_thread::sleep_for(pause);
+    pause_for(pause);
   }
 }
 

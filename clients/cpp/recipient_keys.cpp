@@ -1,7 +1,5 @@
 #include "clients/cpp/recipient_keys.hpp"
 
-#include <thread>
-
 namespace signet::client_core {
 namespace {
 
@@ -117,7 +115,7 @@ result<readers_found> look_up_readers(const home& where, client& node, const per
 result<readers_found> wait_for_announcement(const home& where, client& node, const permalink& whose) {
   constexpr std::chrono::milliseconds wait_max{5'000}, interval{100};
   for (const auto until = in(wait_max);;) {
-    std::this_thread::sleep_for(interval);
+    pause_for(interval);
     auto found = look_up_readers(where, node, whose, in({}) >= until);
     if (!found || !found->expects_key)
       return found;

@@ -2,6 +2,7 @@
 // A byte stream to a node over mqtt://, mqtts://, ws:// or wss://, with deadlines. One thread. Reading past a deadline
 // harms nothing; a write that misses its deadline ends the stream.
 
+#include "clients/cpp/runtime.hpp"
 #include "messages/bytes.hpp"
 #include "messages/errors.hpp"
 
@@ -12,9 +13,6 @@
 
 namespace signet::client_core {
 
-using deadline = std::chrono::steady_clock::time_point;
-inline deadline in(std::chrono::milliseconds time) { return std::chrono::steady_clock::now() + time; }
-
 /// scheme://host[:port][/path]
 struct node_url {
   enum class scheme_kind : std::uint8_t { mqtt = 1, mqtts = 2, ws = 3, wss = 4 };  ///< numbers of login_channel::kind
@@ -22,6 +20,8 @@ struct node_url {
   std::string host;
   std::uint16_t port = 1883;
   std::string path = "/mqtt";  ///< ws and wss
+  /// Without the path.
+  std::string text() const;
   bool tls() const { return scheme == scheme_kind::mqtts || scheme == scheme_kind::wss; }
 };
 /// configuration: says what a URL looks like.
@@ -37,6 +37,7 @@ struct connection_advice {
   std::string unreachable = "check the URL and that a node is running there";
   std::string untrusted = "if a private authority signed the node's certificate, set options.ca_file";
   std::string uninvited = "ask its operator for an invitation, and set options.invitation";
+  std::string limited = "wait a few seconds";
 };
 
 class client_transport {

@@ -19,9 +19,10 @@ struct state {
   quota_values quotas{};
   std::vector<std::string> listening{};
   std::vector<invitation> invitations{};
-  std::optional<std::uint64_t> index{};             ///< after a change
-  std::optional<std::uint64_t> number{}, ends_ms{}; ///< after a change to an invitation
-  SIGNET_JSON_FIELDS(admission, cluster, node_key, quotas, listening, invitations, index, number, ends_ms)
+  std::optional<std::uint64_t> index{};               ///< after a change
+  std::optional<std::uint64_t> number{}, ends_ms{};   ///< after a change to an invitation
+  std::optional<std::vector<std::string>> gateways{}; ///< their keys; nodes before 0.4.0 do not say
+  SIGNET_JSON_FIELDS(admission, cluster, node_key, quotas, listening, invitations, index, number, ends_ms, gateways)
 };
 
 struct member {
@@ -75,6 +76,11 @@ struct quota_request {
   }
 };
 
+struct gateway_request {
+  std::string key{};
+  SIGNET_JSON_FIELDS(key)
+};
+
 inline constexpr std::string_view path = "/roster";
 inline constexpr endpoint<member_request, state> show{path, "show"};
 /// At most 1,000 members in one answer.
@@ -84,5 +90,7 @@ inline constexpr endpoint<invite_request, state> invite{path, "invite"};
 inline constexpr endpoint<withdraw_request, state> withdraw{path, "withdraw"};
 inline constexpr endpoint<member_request, state> add{path, "add"}, ban{path, "ban"}, unban{path, "unban"};
 inline constexpr endpoint<quota_request, state> quota{path, "quota"};
+inline constexpr endpoint<gateway_request, state> add_gateway{path, "add-gateway"},
+    remove_gateway{path, "remove-gateway"};
 
 } // namespace signet::admin::roster

@@ -60,6 +60,11 @@ struct account_content {
   std::uint32_t identity_version = 0;
 };
 bytes account_saved_entry(const account_content& what);
+struct gateway_change {
+  public_key key;
+  bool is_authorized = false;
+};
+bytes gateway_changed_entry(const gateway_change& what);
 struct committed_content {
   permalink bot;
   std::uint64_t epoch = 0;
@@ -138,6 +143,8 @@ struct committed_content {
     read_account_saved, apply_account_saved, describe_account_saved)                                                   \
   X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, file_key, prune_without_file_key,           \
     read_file_bucket_changed, apply_file_bucket_changed, describe_file_bucket_changed)                                 \
+  X(gateway_changed, GatewayChanged, gateway_change, 4, normal, none, never_prune,                                     \
+    read_gateway_changed, apply_gateway_changed, describe_gateway_changed)                                             \
   /* Add new kinds above this line. */
 // clang-format on
 

@@ -313,6 +313,10 @@ account_content read_account_saved(field_reader& fields, schema::AccountSaved::R
           in.getRevision(), in.getReplaces(), in.getIdentityVersion()};
 }
 
+gateway_change read_gateway_changed(field_reader& fields, schema::GatewayChanged::Reader in) {
+  return {fields.as<public_key>(in.getKey()), in.getIsAuthorized()};
+}
+
 file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBucketChanged::Reader in) {
   fields.good = in.getWhat() <= schema::FileBucketChanged::What::LOCATION_ABANDONED;
   return {static_cast<file_bucket_change::kind>(in.getWhat()),

@@ -21,6 +21,8 @@ namespace signet {
 
 inline constexpr std::string_view login_method = "signet-ed25519";
 inline constexpr std::string_view login_exporter_label = "EXPORTER-signet-login";
+/// A user property. In CONNECT it holds the key of a gateway, and in AUTH that key's client signature over the transcript, both in hex.
+inline constexpr std::string_view gateway_property = "gateway";
 inline constexpr std::uint16_t login_version = 1;
 
 /// Value of the TLS exporter for login_exporter_label, without context.

@@ -36,6 +36,7 @@ struct limits {
   std::size_t properties_max = 16;         ///< properties of a packet, those of its will included · 0x97
   std::size_t property_bytes_max = 8192;   ///< bytes of a packet's property lists, the will's included · 0x95
   std::uint16_t topic_alias_max = 8;       ///< highest topic alias, as announced to the peer · 0x94
+  bool accepts_bridges = false;            ///< see connect::is_bridge · 0x84
   /// Everything the protocol can express; for trusted input and tests.
   static limits none();
 };

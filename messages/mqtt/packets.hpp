@@ -231,6 +231,7 @@ struct connect {
   std::optional<will_message> will;
   std::optional<std::string> user_name;
   std::optional<bytes> password;
+  bool is_bridge = false;  ///< a broker has set the highest bit of the protocol level, as mosquitto does
   bool operator==(const connect&) const = default;
 };
 

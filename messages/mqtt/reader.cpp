@@ -152,11 +152,13 @@ constexpr std::uint8_t flag_reserved = 0x01, flag_clean = 0x02, flag_will = 0x04
                        flag_will_retain = 0x20, flag_password = 0x40, flag_user_name = 0x80;
 
 /// Sets the version, or refuses in the form in which the peer can understand it.
-void read_protocol(reader& in, const reading& how) {
+void read_protocol(reader& in, connect& into, const reading& how) {
   const auto start = in.at();
   const auto name = as_text(in.binary());
   const auto level_at = in.at();
-  const auto level = in.u8();
+  const auto offered = in.u8();
+  into.is_bridge = offered == 0x83 || offered == 0x84;
+  const auto level = into.is_bridge ? offered & 0x7F : offered;
   if (!in.ok())
     return;
   const auto unsupported = [&](std::size_t at, std::string_view what) {
@@ -169,7 +171,7 @@ void read_protocol(reader& in, const reading& how) {
     how.version = protocol_version::v311;
   else
     how.version = level == 4 ? protocol_version::v311 : protocol_version::v5;
-  if (is_old || level < 4 || level > 5)
+  if (is_old || level < 4 || level > 5 || (into.is_bridge && !how.caps.accepts_bridges))
     return unsupported(level_at, "a protocol level other than 4 (3.1.1) and 5 (5.0)");
 }
 
@@ -186,7 +188,7 @@ void check_connect_flags(reader& in, std::size_t at, std::uint8_t flags, const r
 }
 
 void read(reader& in, connect& into, const reading& how) {
-  read_protocol(in, how);
+  read_protocol(in, into, how);
   if (!in.ok())
     return;
   into.version = *how.version;

@@ -38,6 +38,7 @@ struct LogEntry {
     erasuresRestored @27 :List(Erasure);
     accountSaved @28 :AccountSaved;
     fileBucketChanged @29 :FileBucketChanged;
+    gatewayChanged @30 :GatewayChanged;
   }
 }
 
@@ -428,4 +429,10 @@ struct AccountSaved {
   revision @3 :UInt64;
   replaces @4 :UInt64;         # The revision that the device has read. 0: there was none.
   identityVersion @5 :UInt32;  # The version for whose devices the file is encrypted.
+}
+
+struct GatewayChanged {
+  # The operator gives a gateway its own budget for logins, or takes it away. See storage/views/gateways.hpp.
+  key @0 :Identity.PublicKey;
+  isAuthorized @1 :Bool;
 }

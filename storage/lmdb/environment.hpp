@@ -17,6 +17,7 @@
 #include "messages/errors.hpp"
 #include "messages/util/histogram.hpp"
 
+#include <array>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
@@ -63,7 +64,14 @@ struct environment_options {
   bool read_only = false;                 ///< for signet log and verify; the file is not created
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< null: rows stand in the clear
   bool with_row_keys = true;              ///< of a file that is created; false: as release 0.1.0 made them
+  /// For a store that has no replica to be rebuilt from. A row that fails its check is then reported here, from any thread, and
+  /// its value is handed out as `damaged_value`. Null: such a row throws storage_failure.
+  std::function<void(table_ref where, bytes_view key)> on_damaged_row = nullptr;
 };
+
+/// It is recognised by its address, so no stored value can be taken for it.
+inline constexpr std::array<std::uint8_t, 1> damaged_value{};
+inline bool is_damaged(bytes_view value) { return value.data() == damaged_value.data(); }
 
 /// How full the map and the disk are: for the disk guard, metrics and status.
 struct space {

@@ -201,15 +201,27 @@ struct read_txn::state {
       return;
     const auto before = decrypted.size();
     try {
-      (void)value_of(where, key_, to_view(stored));
+      (void)checked_value_of(where, key_, to_view(stored));
       owner->keys.end_key_of(to_view(stored));
     } catch (const storage_failure&) {
       // It is being repaired.
     }
     decrypted.clear(before);
   }
+  void report_damage(table_ref where, bytes_view key_) const {
+    owner->options.on_damaged_row ? owner->options.on_damaged_row(where, key_) : refuse_row(where, key_);
+  }
+  /// See environment_options::on_damaged_row.
+  bytes_view value_of(table_ref where, bytes_view key_, bytes_view stored) try {
+    return checked_value_of(where, key_, stored);
+  } catch (const storage_failure& why) {
+    if (why.code() != ec::corrupt || !owner->options.on_damaged_row)
+      throw;
+    report_damage(where, key_);
+    return damaged_value;
+  }
   /// What was put there, or storage_failure.
-  bytes_view value_of(table_ref where, bytes_view key_, bytes_view stored) {
+  bytes_view checked_value_of(table_ref where, bytes_view key_, bytes_view stored) {
     if (!is_wrapped(where))
       return plain_of(where, key_, stored);
     constexpr std::size_t row_bytes_max = 64U << 20; // a damaged length may say anything
@@ -257,7 +269,7 @@ struct read_txn::state {
         give_up(rc, "read table " + std::string{where.name});
       const auto name = to_view(key);
       if (!wanted.empty() && (as_text(name) < as_text(wanted)) == (how == MDB_SET_RANGE))
-        refuse_row(where, wanted);
+        report_damage(where, wanted);
       return row{name, value_of(where, name, to_view(value))};
     };
     gap out;
@@ -266,12 +278,12 @@ struct read_txn::state {
     out.before = look(out.at_or_behind ? MDB_PREV : MDB_LAST);
     if (MDB_stat about{};
         !out.at_or_behind && !out.before && mdb_stat(live(), handle(where), &about) == 0 && about.ms_entries != 0)
-      refuse_row(where, wanted);
+      report_damage(where, wanted);
     return out;
   }
   void must_be_absent(table_ref where, bytes_view wanted) {
     if (const auto found = around(where, wanted).at_or_behind; found && as_text(found->key) == as_text(wanted))
-      refuse_row(where, wanted);
+      report_damage(where, wanted);
   }
 };
 

@@ -1,6 +1,6 @@
 #include "storage/s3/transport.hpp"
 
-#include <curl/curl.h>
+#include "net/curl.hpp"
 
 namespace signet::storage::s3 {
 namespace {
@@ -51,11 +51,6 @@ std::string header_of(CURL* handle, const char* name) {
   return curl_easy_header(handle, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value : "";
 }
 
-CURL* new_handle() {
-  static const auto ready = curl_global_init(CURL_GLOBAL_DEFAULT);
-  return ready == CURLE_OK ? curl_easy_init() : nullptr;
-}
-
 tl::unexpected<error> failure_of(CURLcode code) {
   switch (code) {
     case CURLE_ABORTED_BY_CALLBACK: return fail(ec::io, "the request timed out");
@@ -72,26 +67,21 @@ tl::unexpected<error> failure_of(CURLcode code) {
 } // namespace
 
 transport::transport(std::string ca_file, std::function<bool()> interrupted)
-    : ca_file_{std::move(ca_file)}, interrupted_{std::move(interrupted)}, handle_{new_handle(), curl_easy_cleanup} {}
+    : ca_file_{std::move(ca_file)}, interrupted_{std::move(interrupted)}, handle_{net::make_curl_handle().release(),
+                                                                                  curl_easy_cleanup} {}
 
 result<http_response> transport::exchange(const http_request& request) {
   constexpr long buffer_bytes = 512 << 10;
   auto* const handle = handle_.get();
-  if (handle == nullptr)
-    return fail(ec::internal, "libcurl cannot be started");
-  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers{curl_slist_append(nullptr, "Expect:"),
-                                                                      curl_slist_free_all};
+  net::curl_headers headers;
+  net::append_header(headers, "Expect:");
   for (const auto& [name, content] : request.headers)
-    if (!headers || curl_slist_append(headers.get(), (name + ": " + content).c_str()) == nullptr)
-      return fail(ec::internal, "libcurl is out of memory");
+    net::append_header(headers, name + ": " + content);
   transfer state{request, interrupted_};
   const auto set = [&](CURLoption option, auto to) { curl_easy_setopt(handle, option, to); };
   curl_easy_reset(handle);
-  set(CURLOPT_URL, request.url.c_str());
-  set(CURLOPT_PROTOCOLS_STR, "http,https");
-  set(CURLOPT_PROXY, "");
+  net::set_target(handle, request.url, "http,https");
   set(CURLOPT_PATH_AS_IS, 1L); // "." and ".." are ordinary parts of a key
-  set(CURLOPT_NOSIGNAL, 1L);
   set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
   set(CURLOPT_HTTPHEADER, headers.get());

@@ -21,7 +21,7 @@
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
 //                                          writable after erasure; account snapshots; an index of records by person;
 //                                          files in a bucket
-//   4       the release after e7dc4c7      checkpoints of turns; cancellation of a failing turn
+//   4       the release after e7dc4c7      checkpoints of turns; cancellation of a failing turn; authorized gateways
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.

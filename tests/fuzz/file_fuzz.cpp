@@ -1,6 +1,7 @@
 // What others say of files: a card, a name, a range, blocks.
-#include "actors/files/download_rules.hpp"
+#include "actors/bridge/websocket.hpp"
 #include "clients/cpp/attachment_metadata.hpp"
+#include "net/download_rules.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,9 +1,9 @@
 // Account files, and the rules that translate between topics and messages. An input has three parts, separated by
 // newlines: a topic, filter or message type; a second one; and the text of an account file.
 
-#include "actors/gateway/accounts/credentials.hpp"
-#include "actors/gateway/accounts/topic_rules.hpp"
-#include "actors/gateway/relay/received.hpp"
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/accounts/topic_rules.hpp"
+#include "gateway/relay/received.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "tests/fuzz/must.hpp"
 

@@ -1,7 +1,7 @@
 // The bytes of an HTTP connection to the gateway. The first byte of an input is the size of the reads, which must not
 // change the requests that are understood.
 
-#include "actors/gateway/http/http_connection.hpp"
+#include "gateway/http/http_connection.hpp"
 #include "tests/fuzz/must.hpp"
 
 #include <nlohmann/json.hpp>

@@ -37,7 +37,7 @@ rooms = {
     "lmdb.h": (r"^storage/lmdb/", r"^tests/support/living_keys\.hpp$"),
     "raft.h": (r"^storage/raft/",),
     "xxhash.h": (r"^storage/lmdb/",),
-    "caf/": (r"^actors/", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),
+    "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),
     "sodium": (r"^messages/envelope/", r"^messages/seams\.cpp$", r"^storage/lmdb/",
                r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
     "seccomp.h": (r"^actors/bots/sandbox/",),
@@ -57,11 +57,11 @@ for f in files:
         if word in text[f]:
             problems.append(f"{f} holds {word!r}")
 for f in code:
-    if f.startswith(("messages/", "storage/", "actors/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
+    if f.startswith(("messages/", "net/", "storage/", "actors/", "gateway/")) and re.search(r"\bprintf\(|std::cerr", text[f]):
         problems.append(f"{f} prints: use spdlog, or return the error")
     if re.fullmatch(r"clients/cpp/[^/]+", f) and re.search(r"\bprintf\(|std::cerr|std::cout", text[f]):
         problems.append(f"{f} prints: return the error, or call the warning handler")
-    if f.startswith(("messages/", "storage/", "actors/", "clients/cpp/", "tools/cli/")) and "json::parse(" in text[f]:
+    if f.startswith(("messages/", "net/", "storage/", "actors/", "gateway/", "clients/cpp/", "tools/cli/")) and "json::parse(" in text[f]:
         problems.append(f"{f} parses JSON without limits: use parse_json of messages/util/json_input.hpp")
 
 # 4. Every kind of security event is documented.

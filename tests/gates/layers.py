@@ -8,7 +8,7 @@ import posixpath
 import re
 import sys
 
-CHECKED = ("messages", "storage", "actors", "bots/sdk", "bots/testing", "clients/cpp", "tools/cli")
+CHECKED = ("messages", "net", "storage", "actors", "gateway", "bots/sdk", "bots/testing", "clients/cpp", "tools/cli")
 INCLUDE_PATH = ("", "bots/sdk", "bots/testing", "clients/cpp")
 
 

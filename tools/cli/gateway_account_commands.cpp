@@ -1,12 +1,12 @@
 // signet gateway add|set|list|password|remove
 
-#include "actors/gateway/accounts/credentials.hpp"
-#include "clients/cpp/encryption_keys.hpp"
-#include "clients/cpp/publishing.hpp"
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/store/store_check.hpp"
+#include "gateway/store/stored_accounts.hpp"
 #include "tools/cli/gateway_commands.hpp"
-#include "tools/cli/gateway_options.hpp"
+#include "tools/cli/gateway_import.hpp"
+#include "tools/cli/gateway_registration.hpp"
 #include "tools/cli/invitation_link.hpp"
-#include "tools/cli/node_list.hpp"
 
 #include <csignal>
 #include <iostream>
@@ -20,7 +20,7 @@ using gateway::account_settings;
 using gateway::gateway_home;
 
 struct account_command_flags {
-  std::string name, invitation;
+  std::string name, invitation, csv, passwords;
   account_flags account;
   tls_trust trust;
 };
@@ -55,87 +55,32 @@ result<account_config_ptr> save_checked_account(const gateway_home& files, const
   });
 }
 
-/// Returns the identity that a removed account or a failed attempt has left under this name.
-result<std::optional<own_identity>> check_free_account_name(const gateway_home& files, const std::string& name) {
-  if (const auto known = files.load(name); known)
-    return fail(ec::already_exists, "the account " + name + " exists; change it with signet gateway set " + name +
-                                        ", or get a new password with: signet gateway password " + name);
-  else if (known.error().code != ec::not_found)
-    return tl::make_unexpected(known.error());
-  const auto left = files.identities(name).load(name);
-  if (!left && left.error().code != ec::not_found)
-    return tl::make_unexpected(left.error());
-  const auto owner = files.owner();
-  if (std::ranges::count(owner.names(), name) > 0)
-    return fail(ec::already_exists, name + " is an identity in " + owner.directory().string() +
-                                        ", and an account needs an identity of its own; choose another name");
-  if (const auto other = owner.resolve(name); other && (!left || left->who() != *other))
-    return fail(ec::already_exists, name + " is an alias of " + other->hex() + " in " + owner.directory().string() +
-                                        "; choose another name");
-  return left ? std::optional{*left} : std::nullopt;
-}
-
-/// The checked settings of a new account, which has no identity yet.
-result<account_settings> draft_account(const account_command_flags& flags, const gateway_home& files,
-                                       std::string& password) {
-  if (!gateway::is_account_name(flags.name) || permalink::parse(flags.name))
-    return fail(ec::configuration, "\"" + flags.name +
-                                       "\" cannot name an account; use 1 to 64 of A-Z a-z 0-9 - _ . "
-                                       "that do not start with - or . and are not a permalink");
-  auto settings = gateway::make_account_settings();
-  settings.permalink = permalink{}.hex();
-  password = gateway::set_new_password(settings);
-  return apply_account_flags(flags.account, files.owner(), settings)
-      .and_then([&](const account_settings& changed) { return gateway::check_account(flags.name, changed); })
-      .map([](const account_config_ptr& account) { return account->settings; });
-}
-
-/// Publishes the identity, and announces or withdraws its encryption key. It is safe to repeat.
-status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
-                       const common_flags& common) {
-  const home where{access.home.identities(who.name)};
-  const auto node = connect_to_any(where, who, access.options, common);
-  if (!node)
-    return tl::make_unexpected(node.error());
-  const auto done = publish_missing(**node, who)
-                        .and_then([&](const client::identity_answer&) {
-                          return note_how_it_reads(who, privacy == "off" ? reads_with::no_key : reads_with::signet);
-                        })
-                        .and_then([&] { return announce_reading_key(where, who, **node); })
-                        .map_error([](error problem) {
-                          problem.context += "; the account is not saved, so run this command again";
-                          return problem;
-                        });
-  (*node)->leave();
-  return done;
-}
-
 status add_account(const account_command_flags& flags, const common_flags& common) {
+  if (!flags.csv.empty())
+    return import_accounts({flags.csv, flags.passwords, flags.invitation, flags.account, flags.trust}, common);
   const auto files = find_gateway_home(common);
   std::string password;
-  auto settings = draft_account(flags, files, password);
+  const auto owner = known_names::read(files.owner());
+  auto settings = owner.and_then(
+      [&](const known_names& names) { return draft_account(flags.name, flags.account, names, password); });
   if (!settings)
     return tl::make_unexpected(settings.error());
   auto access = find_node_access(flags.trust, common);
   const auto held = access.and_then([&](const gateway::node_access&) { return files.lock_accounts(); });
   if (!held)
     return tl::make_unexpected(held.error());
-  access->options.invitation = flags.invitation;
-  const auto who = check_free_account_name(files, flags.name).and_then([&](const std::optional<own_identity>& left) {
-    return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
-  });
+  const auto who =
+      check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
+        return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
+      });
   if (!who)
     return tl::make_unexpected(who.error());
   settings->permalink = who->who().hex();
-  access->options.advice.uninvited =
-      "ask its operator for an invitation, and give it to signet gateway add with --invitation WORD; "
-      "if the cluster is closed, its operator must run signet member add " +
-      settings->permalink + " first";
   nlohmann::json outcome{{"name", flags.name}, {"permalink", settings->permalink}, {"password", password}};
   if (!settings->webhook_secret.empty())
     outcome["webhook_secret"] = settings->webhook_secret;
   // The account file comes last, so that the command can be repeated after any earlier failure.
-  return publish_account(*access, *who, settings->privacy, common)
+  return publish_account(access_for_new(*access, who->who(), flags.invitation), *who, settings->privacy, common)
       .and_then([&] { return files.owner().set_alias(flags.name, who->who()); })
       .and_then([&] { return save_checked_account(files, flags.name, *settings); })
       .and_then([&](const account_config_ptr&) {
@@ -171,7 +116,9 @@ status set_account(const account_command_flags& flags, const common_flags& commo
   if (!before)
     return tl::make_unexpected(before.error());
   const auto after =
-      apply_account_flags(flags.account, files.owner(), (*before)->settings)
+      known_names::read(files.owner())
+          .and_then(
+              [&](const known_names& owner) { return apply_account_flags(flags.account, owner, (*before)->settings); })
           .and_then([&](const account_settings& changed) { return gateway::check_account(flags.name, changed); });
   if (!after)
     return tl::make_unexpected(after.error());
@@ -197,10 +144,25 @@ status replace_account_password(const account_command_flags& flags, const common
   });
 }
 
+/// Rows that release 0.3.0 has left have no name, so their id stands for it.
+std::set<gateway::account_id> find_stored_ids(const gateway_home& files, const std::string& name) {
+  std::set<gateway::account_id> out;
+  const auto store = gateway::open_store_to_read(files.store());
+  if (!store)
+    return out;
+  const auto txn = (*store)->read();
+  if (const auto id = gateway::account_id::parse(name); id && gateway::has_account(txn, *id))
+    out.insert(*id);
+  for (const auto& each : gateway::read_stored_accounts(txn))
+    each->name == name && !files.is_removed(*each) ? void(out.insert(each->id)) : void(out.erase(each->id));
+  return out;
+}
+
 status remove_account(const account_command_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
-  const auto held = lock_existing_account(files, flags.name);
-  return held.and_then([&](const home::lock&) { return files.remove(flags.name); }).and_then([&] {
+  const auto ids = find_stored_ids(files, flags.name);
+  const auto held = ids.empty() ? lock_existing_account(files, flags.name) : files.lock_accounts();
+  return held.and_then([&](const home::lock&) { return files.remove(flags.name, ids); }).and_then([&] {
     return print_account_change({{"name", flags.name}, {"removed", true}},
                                 "removed account " + flags.name +
                                     "; its identity and inbox remain, and signet gateway add " + flags.name +
@@ -271,6 +233,8 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call) {
     add_json(*command, call);
     example(*command, used_as);
     command->callback([flags, command, run, &call] {
+      if (command->count("NAME") == 0 && flags->csv.empty())
+        throw CLI::RequiredError{"NAME"};
       const auto* node = command->get_option_no_throw("--node");
       const auto done =
           follow_invitation(flags->invitation, call.flags, node != nullptr && node->count() > 0).and_then([&] {
@@ -283,6 +247,19 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call) {
 
   auto* added = add_command("add", "Create an account, publish its identity, and print its password once",
                             "signet gateway add sensor1 --allow bob", add_account);
+  auto* csv = added
+                  ->add_option("--csv", flags->csv,
+                               "Instead of NAME: add an account for each row of this file, and skip those that exist. "
+                               "Its columns are name and any of the options below")
+                  ->check(not_empty())
+                  ->excludes(added->get_option("NAME")->required(false))
+                  ->option_text("FILE");
+  added
+      ->add_option("--passwords", flags->passwords,
+                   "With --csv: append the new passwords to this CSV file instead of printing them")
+      ->check(not_empty())
+      ->needs(csv)
+      ->option_text("FILE");
   add_account_options(*added, flags->account);
   added
       ->add_option("--invitation", flags->invitation,

@@ -1,6 +1,6 @@
 // signet gateway backup|restore
 
-#include "actors/gateway/accounts/key_backup.hpp"
+#include "gateway/accounts/key_backup.hpp"
 #include "tools/cli/gateway_commands.hpp"
 #include "tools/cli/unlocking.hpp"
 
@@ -29,16 +29,6 @@ int back_up_accounts(const key_backup_flags& flags, const common_flags& common) 
   return exit_good;
 }
 
-/// Lets `signet send --to NAME` reach the account, unless the name already means somebody else.
-status restore_account_alias(const gateway::gateway_home& files, const std::string& name) {
-  return files.identities(name).load(name).and_then([&](const own_identity& account) {
-    const auto known = files.owner().resolve(name);
-    if (known && *known != account.who())
-      print_warning(name + " names another identity in this home; send to the account as " + account.who().hex());
-    return known ? status{} : files.owner().set_alias(name, account.who());
-  });
-}
-
 int restore_accounts(const key_backup_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   const auto key = read_operator_key(flags.passphrase_file, "passphrase of " + flags.file);
@@ -52,9 +42,11 @@ int restore_accounts(const key_backup_flags& flags, const common_flags& common) 
         file +
         " differs from the backup and was not replaced; to get the backup's version, restore into another --home");
   const auto& names = outcome->restored;
-  for (const auto& name : names)
-    if (const auto named = restore_account_alias(files, name); !named)
-      return report(named.error(), common);
+  for (const auto& [name, who] : outcome->shadowed)
+    print_warning(
+        std::string{name}.append(" names another identity in this home; send to the account as ").append(who));
+  for (const auto& name : outcome->removed)
+    print_warning(name + " was removed after this backup, and is not restored");
   if (common.json)
     print({{"restored", names}, {"kept", outcome->kept}});
   else

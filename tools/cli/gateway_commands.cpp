@@ -14,7 +14,10 @@ result<gateway::node_access> find_node_access(const tls_trust& trust, const comm
   for (const auto& url : out.urls)
     if (const auto parsed = parse_node_url(url); !parsed)
       return tl::make_unexpected(parsed.error());
-  return out.home.make_directories().and_then([&] { return out.home.adopt_pins(out.urls); }).map([&] { return out; });
+  return out.home.make_directories()
+      .and_then([&] { return out.home.adopt_pins(out.urls); })
+      .and_then([&] { return use_gateway_key(out); })
+      .map([&] { return out; });
 }
 
 void add_gateway_commands(CLI::App& app, invocation& call) {
@@ -24,6 +27,7 @@ void add_gateway_commands(CLI::App& app, invocation& call) {
   add_gateway_account_commands(*parent, call);
   add_gateway_run_command(*parent, call);
   add_gateway_backup_commands(*parent, call);
+  add_gateway_inspection_commands(*parent, call);
 }
 
 } // namespace signet::cli

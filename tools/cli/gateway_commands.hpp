@@ -1,13 +1,14 @@
 #pragma once
 // The parts of signet gateway, and what signet dev needs to run a gateway.
 
-#include "actors/gateway/gateway.hpp"
+#include "gateway/gateway.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace signet::cli {
 
 void add_gateway_account_commands(CLI::App& parent, invocation& call); // add, set, list, password, remove
-void add_gateway_backup_commands(CLI::App& parent, invocation& call);  // backup, restore
+void add_gateway_inspection_commands(CLI::App& parent, invocation& call);
+void add_gateway_backup_commands(CLI::App& parent, invocation& call); // backup, restore
 void add_gateway_run_command(CLI::App& parent, invocation& call);
 
 /// The gateway's files in the home that the flags name.

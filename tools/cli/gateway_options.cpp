@@ -1,7 +1,7 @@
 #include "tools/cli/gateway_options.hpp"
 
-#include "actors/gateway/accounts/credentials.hpp"
-#include "actors/gateway/accounts/presets.hpp"
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/accounts/presets.hpp"
 
 namespace signet::cli {
 namespace {
@@ -34,7 +34,7 @@ void add_missing_values(const std::vector<std::string>& values, std::vector<std:
 }
 
 /// A name that the home does not know, as after a restore, keeps the meaning that the account has for it.
-status pin_peer_name(const std::string& peer, const client_core::home& owner, account_settings& in) {
+status pin_peer_name(const std::string& peer, const known_names& owner, account_settings& in) {
   if (permalink::parse(peer))
     return {};
   const auto who = owner.resolve(peer);
@@ -89,7 +89,7 @@ void add_receive_mapping(const topic_mapping& mapping, account_settings& to) {
     to.receive.push_back(mapping);
 }
 
-status apply_peer_flags(const account_flags& flags, const client_core::home& owner, account_settings& to) {
+status apply_peer_flags(const account_flags& flags, const known_names& owner, account_settings& to) {
   for (const auto& each : flags.allow)
     if (auto pinned = each == gateway::anybody ? status{} : pin_peer_name(each, owner, to); !pinned)
       return pinned;
@@ -134,6 +134,21 @@ CLI::Option* add_repeatable_option(CLI::App& command, const std::string& name, s
 
 } // namespace
 
+result<known_names> known_names::read(const client_core::home& from) {
+  return from.read_aliases().map([&](std::map<std::string, permalink> aliases) {
+    known_names out{from, from.names(), std::move(aliases)};
+    for (const auto& each : out.identities)
+      if (const auto own = from.load(each))
+        out.permalinks[each] = own->who();
+    return out;
+  });
+}
+
+result<permalink> known_names::resolve(const std::string& name) const {
+  const auto found = permalinks.find(name);
+  return found == permalinks.end() ? where.resolve(name) : found->second;
+}
+
 void add_account_options(CLI::App& command, account_flags& into) {
   add_repeatable_option(command, "--allow", into.allow, "WHO",
                         "Identity name, alias or permalink that the account may send to, or '*' for everybody");
@@ -174,7 +189,7 @@ void add_clear_option(CLI::App& command, account_flags& into) {
       ->check(CLI::IsMember(clearable_settings()));
 }
 
-result<account_settings> apply_account_flags(const account_flags& flags, const client_core::home& owner,
+result<account_settings> apply_account_flags(const account_flags& flags, const known_names& owner,
                                              account_settings to) {
   for (const auto& each : flags.clear)
     clearable_settings().at(each)(to);

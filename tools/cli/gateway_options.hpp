@@ -1,7 +1,7 @@
 #pragma once
 // The options of signet gateway add and set, and how they change the settings of an account.
 
-#include "actors/gateway/accounts/settings.hpp"
+#include "gateway/accounts/settings.hpp"
 #include "tools/cli/commands.hpp"
 
 namespace signet::cli {
@@ -14,11 +14,21 @@ struct account_flags {
   std::optional<std::uint32_t> max_delivery_bytes;
 };
 
+/// The identities and aliases of the owner's home, read once.
+struct known_names {
+  static result<known_names> read(const client_core::home& from);
+  result<permalink> resolve(const std::string& name) const;
+
+  client_core::home where;
+  std::vector<std::string> identities;
+  std::map<std::string, permalink> permalinks; ///< of both
+};
+
 void add_account_options(CLI::App& command, account_flags& into);
 void add_clear_option(CLI::App& command, account_flags& into);
 
 /// The names that the flags mention are resolved in `owner`. All other names keep their meaning.
-result<gateway::account_settings> apply_account_flags(const account_flags& flags, const client_core::home& owner,
+result<gateway::account_settings> apply_account_flags(const account_flags& flags, const known_names& owner,
                                                       gateway::account_settings to);
 
 } // namespace signet::cli

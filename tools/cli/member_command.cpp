@@ -17,7 +17,7 @@ namespace {
 using nlohmann::json;
 
 struct member_flags {
-  std::string data = "signet-data", who, rule, word, url;
+  std::string data = "signet-data", who, rule, word, url, key;
   double days = 7;
   std::uint32_t uses = 1;
   std::uint64_t number = 0;
@@ -183,6 +183,22 @@ struct member_run {
   status ban() const { return apply_change(admin::roster::ban, flags.who + " is banned"); }
   status unban() const { return apply_change(admin::roster::unban, flags.who + " may log in"); }
 
+  status add_gateway() const {
+    return apply_change(admin::roster::add_gateway, "the gateway is authorized", {flags.key});
+  }
+  status remove_gateway() const {
+    return apply_change(admin::roster::remove_gateway, "the gateway has the limits of any other client", {flags.key});
+  }
+  status gateways() const {
+    return ask(admin::roster::show).map([&](const admin::roster::state& done) {
+      const auto keys = done.gateways.value_or(std::vector<std::string>{});
+      for (const auto& each : keys)
+        print_result({{"key", each}}, each);
+      if (keys.empty() && !common.json)
+        std::cout << "no gateway is authorized; add one with: signet member add-gateway KEY\n";
+    });
+  }
+
   status quota() const {
     admin::roster::quota_request request;
     for (std::size_t i = 0; i < quota_fields.size(); ++i) {
@@ -268,6 +284,13 @@ void add_member_commands(CLI::App& app, invocation& call) {
   add_person(add("unban", "Lift a ban; messages that arrived in the meantime are still in the inbox", " bob",
                  &member_run::unban))
       ->required();
+  add("gateways", "List the keys of the authorized gateways", "", &member_run::gateways);
+  for (auto* each : {add("add-gateway",
+                         "Authorize a gateway, so that its accounts have their own budget for logins and registration",
+                         " KEY", &member_run::add_gateway),
+                     add("remove-gateway", "Revoke the authorization of a gateway; its accounts remain members", " KEY",
+                         &member_run::remove_gateway)})
+    each->add_option("KEY", flags->key, "Public key of the gateway, as printed by signet gateway key")->required();
   auto* quota = add("quota", "Show or set the quotas of one person, or of everybody if PERMALINK is omitted",
                     " --bytes-per-day 50MB", &member_run::quota);
   add_person(quota);

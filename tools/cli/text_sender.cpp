@@ -72,7 +72,14 @@ status text_sender::refresh_readers(client& node) {
 
 int text_sender::send_batch(lane_delivery& lane, std::span<const std::string> texts) {
   const auto messages = lane.load().and_then([&] { return messages_of(flags_, texts); });
-  if (const auto stored = messages.and_then([&](const auto& all) { return lane.append(all, readers_); }); !stored)
+  std::optional<wall_ms> cluster_time;
+  const auto find_time = [&](client& node) {
+    return node.cluster_time().map([&](wall_ms found) { cluster_time = found; });
+  };
+  const auto timed = messages.and_then([&](const auto& all) {
+    return std::ranges::any_of(all, &unsigned_message::ttl_s) ? with_node(find_time) : status{};
+  });
+  if (const auto stored = timed.and_then([&] { return lane.append(*messages, readers_, cluster_time); }); !stored)
     return report(stored.error(), common_);
   std::optional<lane_delivery::delivery_result> ended;
   const auto connected = with_node([&](client& node) {

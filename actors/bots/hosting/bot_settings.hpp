@@ -1,9 +1,9 @@
 #pragma once
 // What the operator has set for a bot. Grants stand among the settings as "host NAME:PORT" and "address ADDRESS".
 
-#include "actors/bots/http/http_grants.hpp"
 #include "messages/entries/actor_parts.hpp"
 #include "messages/envelope/data_key.hpp"
+#include "net/http_grants.hpp"
 #include "signet/turn.hpp"
 
 namespace signet {

@@ -1,10 +1,10 @@
 #include "actors/bots/http/http_fetcher.hpp"
 #include "actor_rules.hpp"
 #include "actors/bots/http/fair_queue.hpp"
+#include "net/curl.hpp"
+#include "net/download_rules.hpp"
 
-#include <curl/curl.h>
 #include <mutex>
-#include <netdb.h>
 #include <thread>
 
 namespace signet {
@@ -12,14 +12,9 @@ namespace {
 
 using fetch_end = bot_fetched::kind;
 
-std::string in_lower_case(std::string text) {
-  std::ranges::transform(text, text.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return text;
-}
-
 /// Fields that describe the content, which a redirect to GET drops (RFC 9110, section 15.4).
 bool describes_content(const std::string& name) {
-  const auto lower = in_lower_case(name);
+  const auto lower = ascii_lowercase(name);
   return lower.starts_with("content-") || lower == "digest" || lower == "last-modified";
 }
 
@@ -67,9 +62,9 @@ public:
 
   /// Nothing: it goes on at another address; prepare() again.
   std::optional<bot_fetched> finish(CURLcode code) {
-    if (code != CURLE_OK && !barred_.empty() && !tried_)
-      return end(fetch_end::refused, host_ + " is at " + barred_ + ", which is private; if that is meant: " + command_ +
-                                         " --allow-address " + barred_);
+    if (code != CURLE_OK && !addresses_.barred.empty() && !addresses_.has_allowed)
+      return end(fetch_end::refused, host_ + " is at " + addresses_.barred + ", which is private; if that is meant: " +
+                                         command_ + " --allow-address " + addresses_.barred);
     long status = 0;
     const char* next = nullptr;
     curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
@@ -111,7 +106,7 @@ private:
 
   bool has_header(const std::string& name) const {
     return std::ranges::any_of(order_.wanted.request.headers,
-                               [&](const auto& each) { return in_lower_case(each.first) == in_lower_case(name); });
+                               [&](const auto& each) { return ascii_lowercase(each.first) == ascii_lowercase(name); });
   }
 
   /// Unless the program has set it.
@@ -129,15 +124,13 @@ private:
     }
     if (progress_.has_left_origin) // credentials are for the first host
       std::erase_if(request.headers, [](const auto& each) {
-        return !describes_content(each.first) && in_lower_case(each.first) != "idempotency-key";
+        return !describes_content(each.first) && ascii_lowercase(each.first) != "idempotency-key";
       });
   }
 
   void write_headers() {
     headers_.reset();
-    const auto add = [&](const std::string& line) {
-      headers_.reset(curl_slist_append(headers_.release(), line.c_str()));
-    };
+    const auto add = [&](const std::string& line) { net::append_header(headers_, line); };
     add_header("Accept-Encoding", "identity"); // without it a server may use any content coding
     for (const auto& [name, text] : order_.wanted.request.headers)
       add(text.find_first_not_of(" \t") == std::string::npos ? name + ";"
@@ -151,23 +144,16 @@ private:
     const auto now = std::chrono::steady_clock::now();
     if (!easy_)
       until_ = now + std::chrono::milliseconds{request.timeout_ms};
-    easy_.reset(curl_easy_init());
-    body_ = barred_ = {};
+    easy_ = net::make_curl_handle();
+    body_.clear();
     size_bytes_ = 0;
-    tried_ = false;
+    addresses_ = {[this](const std::string& address) { return grants_.allows_address(address); }};
     const auto set = [&](CURLoption option, auto to) { curl_easy_setopt(handle(), option, to); };
-    set(CURLOPT_URL, request.url.c_str());
-    set(CURLOPT_PROTOCOLS_STR, "https");
-    set(CURLOPT_PROXY, "");
-    set(CURLOPT_NOSIGNAL, 1L);
-    set(CURLOPT_QUICK_EXIT, 1L);   // after a timeout, other requests do not wait for this one's name lookup
+    net::set_untrusted_target(handle(), request.url, "https", addresses_);
     set(CURLOPT_FORBID_REUSE, 1L); // each connection is judged by the grants of its request
     set(CURLOPT_FRESH_CONNECT, 1L);
     set(CURLOPT_TIMEOUT_MS, std::max(1L, std::chrono::ceil<std::chrono::milliseconds>(until_ - now).count()));
-    set(CURLOPT_USERAGENT, "signet");
     set(CURLOPT_HTTPHEADER, headers_.get());
-    if (const char* authorities = std::getenv("SSL_CERT_FILE"))
-      set(CURLOPT_CAINFO, authorities);
     if (request.method == "HEAD")
       set(CURLOPT_NOBODY, 1L);
     else
@@ -177,11 +163,10 @@ private:
       set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.body.size()));
       set(CURLOPT_POSTFIELDS, request.body.data());
     }
-    for (const auto option : {CURLOPT_WRITEDATA, CURLOPT_HEADERDATA, CURLOPT_OPENSOCKETDATA})
+    for (const auto option : {CURLOPT_WRITEDATA, CURLOPT_HEADERDATA})
       set(option, this);
     set(CURLOPT_WRITEFUNCTION, &take_body);
     set(CURLOPT_HEADERFUNCTION, &count_bytes);
-    set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
   }
 
   static std::size_t count_bytes(char*, std::size_t, std::size_t size, void* self) {
@@ -193,23 +178,10 @@ private:
     return count_bytes(data, 1, size, self);
   }
 
-  /// Judged here, where no answer of a name server can change it any more.
-  static curl_socket_t open_socket(void* of, curlsocktype, curl_sockaddr* to) {
-    auto& self = *static_cast<transfer*>(of);
-    std::array<char, NI_MAXHOST> address{};
-    ::getnameinfo(&to->addr, to->addrlen, address.data(), address.size(), nullptr, 0, NI_NUMERICHOST);
-    if (!self.grants_.allows_address(address.data())) {
-      self.barred_ = self.barred_.empty() ? address.data() : self.barred_;
-      return CURL_SOCKET_BAD;
-    }
-    self.tried_ = true;
-    return ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
-  }
-
   bots::http_response response(int status) {
     bots::http_response out{status, std::move(body_)};
     for (curl_header* each = nullptr; (each = curl_easy_nextheader(handle(), CURLH_HEADER, -1, each)) != nullptr;) {
-      const auto name = in_lower_case(each->name);
+      const auto name = ascii_lowercase(each->name);
       std::string line{each->value};
       std::ranges::replace(line, '\n', ' ');
       auto& text = out.headers[name];
@@ -222,13 +194,13 @@ private:
 
   fetch_for_bot order_;
   http_grants grants_;
-  std::string command_, origin_, host_, body_, barred_;
+  std::string command_, origin_, host_, body_;
   std::size_t size_bytes_ = 0;
-  bool tried_ = false; // an address that is allowed
+  net::address_check addresses_;
   request_progress progress_;
   std::chrono::steady_clock::time_point until_;
-  std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers_{nullptr, curl_slist_free_all};
-  std::unique_ptr<CURL, void (*)(CURL*)> easy_{nullptr, curl_easy_cleanup};
+  net::curl_headers headers_;
+  net::curl_handle easy_;
 };
 
 } // namespace
@@ -236,7 +208,7 @@ private:
 struct http_fetcher::state {
   std::string bot;
   std::function<void(bot_fetched)> done;
-  CURLM* multi = nullptr;
+  net::curl_multi multi = net::make_curl_multi();
   std::mutex mutex;
   fair_queue<std::unique_ptr<transfer>> queue; // guarded by `mutex`
   std::map<CURL*, std::unique_ptr<transfer>> running;
@@ -254,17 +226,17 @@ struct http_fetcher::state {
     if (auto refused = one->prepare())
       return complete(*one, std::move(*refused));
     auto* handle = one->handle();
-    curl_multi_add_handle(multi, handle);
+    curl_multi_add_handle(multi.get(), handle);
     running.emplace(handle, std::move(one));
   }
 
   void advance() {
     int count = 0;
-    curl_multi_perform(multi, &count);
-    while (const auto* news = curl_multi_info_read(multi, &count)) {
+    curl_multi_perform(multi.get(), &count);
+    while (const auto* news = curl_multi_info_read(multi.get(), &count)) {
       auto one = std::move(running.extract(news->easy_handle).mapped());
       auto ended = one->finish(news->data.result);
-      curl_multi_remove_handle(multi, one->handle());
+      curl_multi_remove_handle(multi.get(), one->handle());
       if (ended)
         complete(*one, std::move(*ended));
       else
@@ -283,31 +255,26 @@ struct http_fetcher::state {
       advance();
       auto next = take_next();
       if (next.empty())
-        curl_multi_poll(multi, nullptr, 0, 60'000, nullptr);
+        curl_multi_poll(multi.get(), nullptr, 0, 60'000, nullptr);
       for (auto& one : next)
         send(std::move(one));
     }
     for (const auto& [handle, one] : running)
-      curl_multi_remove_handle(multi, handle);
+      curl_multi_remove_handle(multi.get(), handle);
     running.clear();
   }
 };
 
 http_fetcher::http_fetcher(std::string bot, std::function<void(bot_fetched)> done) : state_{std::make_unique<state>()} {
-  static const auto ready = curl_global_init(CURL_GLOBAL_DEFAULT);
   state_->bot = std::move(bot);
   state_->done = std::move(done);
-  state_->multi = ready == CURLE_OK ? curl_multi_init() : nullptr;
-  if (state_->multi == nullptr)
-    throw std::runtime_error("libcurl cannot be started");
   state_->thread = std::jthread{[this](const std::stop_token& stop) { state_->work(stop); }};
 }
 
 http_fetcher::~http_fetcher() {
   state_->thread.request_stop();
-  curl_multi_wakeup(state_->multi);
+  curl_multi_wakeup(state_->multi.get());
   state_->thread.join();
-  curl_multi_cleanup(state_->multi);
 }
 
 void http_fetcher::fetch(fetch_for_bot order, http_grants grants) {
@@ -315,7 +282,7 @@ void http_fetcher::fetch(fetch_for_bot order, http_grants grants) {
   const auto host = one->origin();
   const std::lock_guard lock{state_->mutex};
   state_->queue.push(host, std::move(one));
-  curl_multi_wakeup(state_->multi);
+  curl_multi_wakeup(state_->multi.get());
 }
 
 } // namespace signet

@@ -2,8 +2,8 @@
 // Makes the requests of one bot, on a thread of its own. What it says of a failure names the host, and no more of the
 // request.
 
-#include "actors/bots/http/http_grants.hpp"
 #include "actors/bots/scheduler/bot_ports.hpp"
+#include "net/http_grants.hpp"
 
 #include <memory>
 

@@ -16,7 +16,7 @@ import jsonschema
 from gateway_fixture import Account, Gateway, Json
 from processes import wait_for
 
-DESCRIPTION_FILE = pathlib.Path(__file__).resolve().parents[3] / "actors/gateway/http/openapi.json"
+DESCRIPTION_FILE = pathlib.Path(__file__).resolve().parents[3] / "gateway/http/openapi.json"
 DESCRIPTION = json.loads(DESCRIPTION_FILE.read_text())
 # Clients must accept fields that later releases add, but this release must describe all that it sends.
 CLOSED_SCHEMAS = {

@@ -17,9 +17,9 @@ FORMAT_NUMBERS = {
     "key lock": ("messages/envelope/operator_key.cpp", r'"signet-lock-v(\d+)"'),
     "identity home": ("clients/cpp/home.cpp", r"is not in format (\d+)"),
     "JavaScript store": ("clients/javascript/src/store-format.js", r"[fF]ormat = '?(\d+)"),
-    "gateway store": ("actors/gateway/relay/store.cpp", r'\bversion = "(\d+)"'),
-    "gateway account": ("actors/gateway/accounts/settings.hpp", r"\bformat = (\d+)"),
-    "gateway backup": ("actors/gateway/accounts/key_backup.cpp", r'"signet-gateway-backup-v(\d+)'),
+    "gateway store": ("gateway/store/store.cpp", r'\bversion = "(\d+)"'),
+    "gateway account": ("gateway/accounts/settings.hpp", r"\bformat = (\d+)"),
+    "gateway backup": ("gateway/accounts/key_backup.cpp", r'"signet-gateway-backup-v(\d+)'),
 }
 
 

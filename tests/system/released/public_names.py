@@ -33,7 +33,7 @@ def current_names(pages: pathlib.Path) -> Names:
     for section in page["cli"].split("\n## ")[1:]:
         options = sorted(name for name in names(section) if name.startswith("-"))
         found[section.partition("\n")[0]] = [flag for option in options for flag in option.split()[0].split(",")]
-    gateway_api = json.loads((SOURCE / "actors/gateway/http/openapi.json").read_text())
+    gateway_api = json.loads((SOURCE / "gateway/http/openapi.json").read_text())
     return found | {
         "cluster.conf": sorted(names(page["configuration"])),
         "metrics": sorted(names(page["metrics"])),

@@ -1,6 +1,6 @@
 // Keyed actors: the SDK, the runner's decisions and the real apply, together.
 #include "actors/bots/history.hpp"
-#include "actors/bots/http/http_grants.hpp"
+#include "net/http_grants.hpp"
 #include "signet/bot.hpp"
 #include "signet/difference.hpp"
 #include "tests/unit/bots/stage.hpp"

@@ -1,7 +1,7 @@
 // A decision about an error stays the same when other layers add context to it, and no text alone can bring it about.
-#include "actors/gateway/http/exchange.hpp"
 #include "actors/supervision/guard.hpp"
 #include "clients/cpp/client.hpp"
+#include "gateway/http/exchange.hpp"
 #include "messages/events.hpp"
 #include "tools/cli/bot_start_check.hpp"
 #include "tools/cli/output.hpp"

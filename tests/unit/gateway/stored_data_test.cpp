@@ -1,6 +1,7 @@
 // How long the gateway keeps contents, and that it refuses the files of a newer release.
-#include "actors/gateway/accounts/key_backup.hpp"
-#include "actors/gateway/relay/stored_lane.hpp"
+#include "gateway/accounts/key_backup.hpp"
+#include "gateway/store/stored_lane.hpp"
+#include "gateway/store/threaded_store.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -15,6 +16,12 @@ namespace {
 template <class Id>
 Id any() {
   return random_id<Id>(system_random());
+}
+
+std::unique_ptr<store> open_store(const std::filesystem::path& directory) {
+  auto out = std::make_unique<threaded_store>();
+  BOOST_REQUIRE(out->open(directory));
+  return out;
 }
 
 struct gateway_store {
@@ -49,12 +56,12 @@ struct gateway_store {
   }
   std::string reply(const std::string& name) const {
     disk->flush();
-    return find_key(disk->read(), address.account, name).value().reply;
+    return find_key(disk->read(), address.account, name, system_clock().wall()).value().reply;
   }
 
   const wall_ms start = system_clock().wall();
   const testing::scratch_directory directory;
-  const std::unique_ptr<store> disk = store::open(directory.path() / "store").value();
+  const std::unique_ptr<store> disk = open_store(directory.path() / "store");
   const permalink author = any<permalink>();
   const lane_address address{any<account_id>(), any<public_key>(), any<cluster_id>(), any<permalink>()};
   stored_lane stored{*disk, address};
@@ -129,12 +136,12 @@ BOOST_AUTO_TEST_CASE(the_keys_of_deleted_rows_are_destroyed) {
     return storage::environment::open({.directory = path}, std::array{table::retained}).value()->has_ended_keys();
   };
   {
-    const auto second = store::open(path).value();
+    const auto second = open_store(path);
     second->write_and_wait([&](storage::write_txn& txn) { txn.put(table::retained, row_key(address.account), {}); });
     second->write_and_wait([&](storage::write_txn& txn) { erase_account(txn, address.account); });
   }
   BOOST_TEST(has_keys_of_deleted_rows());
-  store::open(path).value()->destroy_deleted_contents();
+  open_store(path)->destroy_deleted_contents();
   BOOST_TEST(!has_keys_of_deleted_rows());
 }
 
@@ -144,10 +151,10 @@ BOOST_AUTO_TEST_SUITE(newer_formats)
 
 BOOST_AUTO_TEST_CASE(a_newer_store_is_refused) {
   const testing::scratch_directory directory;
-  store::open(directory.path()).value()->write_and_wait([](storage::write_txn& txn) {
-    txn.put(table::format, as_bytes("version"), as_bytes("2"));
+  open_store(directory.path())->write_and_wait([](storage::write_txn& txn) {
+    txn.put(table::format, as_bytes("version"), as_bytes("3"));
   });
-  check_refused_as_newer(store::open(directory.path()));
+  check_refused_as_newer(threaded_store{}.open(directory.path()));
 }
 
 BOOST_AUTO_TEST_CASE(a_newer_account_file_is_refused_whatever_its_settings_are) {

@@ -161,6 +161,7 @@ struct sample {
     const file_name snapshot{alice.id(), random_id<digest>(world.random), 5};
     for (const auto what : {file_change::kind::announced, file_change::kind::stored})
       world.apply(file_changed_entry({what, snapshot, 60}));
+    world.apply(gateway_changed_entry({alice.device(), true}));
     world.apply(account_saved_entry({alice.id(), alice.device(), snapshot.id(), 1, 0, find_identity(world.txn(), alice.id())->version}));
     using step = file_bucket_change::kind;
     const auto moved = world.apply(file_bucket_entry({.what = step::moved, .location = "s3://bucket/"})).index;

@@ -1,0 +1,73 @@
+#include "gateway/accounts/credentials.hpp"
+
+#include "messages/envelope/labels.hpp"
+#include "messages/seams.hpp"
+
+namespace signet::gateway {
+namespace {
+
+constexpr std::string_view webhook_secret_prefix = "whsec_";
+
+digest hash_under(const digest& secret, std::string_view purpose, std::initializer_list<std::string_view> parts) {
+  hmac_sha256 out{secret.view()};
+  const auto add = [&](std::string_view part) { out.add(big_endian(std::uint64_t{part.size()})).add(part); };
+  add(purpose);
+  std::ranges::for_each(parts, add);
+  return out.finish();
+}
+
+} // namespace
+
+account_settings make_account_settings() {
+  return {.id = random_id<account_id>(system_random()).hex(), .secret = random_id<digest>(system_random()).hex()};
+}
+
+std::string set_new_password(account_settings& of) {
+  // Some firmware truncates passwords after 19 characters, or mishandles punctuation.
+  constexpr std::size_t length = 18;
+  constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+  std::string out;
+  while (out.size() < length)
+    for (const std::size_t each : random_id<digest>(system_random()).raw)
+      if (each % 64 < alphabet.size() && out.size() < length)
+        out += alphabet[each % 64];
+  of.password_hash = hash_under(digest::parse(of.secret).value(), "password", {out}).hex();
+  return out;
+}
+
+bool is_password_of(const account_config& account, std::string_view password) {
+  return are_equal_secrets(keyed_hash(account, "password", {password}), account.password_hash);
+}
+
+void set_new_webhook_secret(account_settings& of) {
+  of.webhook_secret = std::string{webhook_secret_prefix} + to_base64(random_id<digest>(system_random()).view());
+}
+
+std::optional<bytes> webhook_signing_key(const account_settings& of) {
+  const std::string_view secret = of.webhook_secret;
+  if (!secret.starts_with(webhook_secret_prefix) || secret == webhook_secret_prefix)
+    return std::nullopt;
+  return from_base64(secret.substr(webhook_secret_prefix.size()));
+}
+
+digest keyed_hash(const account_config& account, std::string_view purpose,
+                  std::initializer_list<std::string_view> parts) {
+  return hash_under(account.secret, purpose, parts);
+}
+
+std::string to_base64(bytes_view raw) {
+  auto out = to_base64url(raw);
+  std::ranges::replace(out, '-', '+');
+  std::ranges::replace(out, '_', '/');
+  out.resize((out.size() + 3) / 4 * 4, '=');
+  return out;
+}
+
+std::optional<bytes> from_base64(std::string_view text) {
+  std::string plain{text.substr(0, text.find_last_not_of('=') + 1)};
+  std::ranges::replace(plain, '+', '-');
+  std::ranges::replace(plain, '/', '_');
+  return from_base64url(plain);
+}
+
+} // namespace signet::gateway

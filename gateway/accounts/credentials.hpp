@@ -1,0 +1,30 @@
+#pragma once
+// Passwords and the other secrets of an account.
+//
+// The gateway generates every password, with 107 random bits. No dictionary or search can find such a password from its
+// hash, so a fast keyed hash suffices, and logins stay cheap for thousands of devices and for each HTTP request.
+
+#include "gateway/accounts/settings.hpp"
+#include "messages/envelope/hmac.hpp"
+
+namespace signet::gateway {
+
+/// Settings with a new id and secret, and no password yet.
+account_settings make_account_settings();
+/// Stores the hash of a new password, and returns the password.
+std::string set_new_password(account_settings& of);
+bool is_password_of(const account_config& account, std::string_view password);
+
+/// Stores a new secret in the format of Standard Webhooks.
+void set_new_webhook_secret(account_settings& of);
+std::optional<bytes> webhook_signing_key(const account_settings& of);
+
+/// A hash under the account's secret. Hashes for different purposes are independent.
+digest keyed_hash(const account_config& account, std::string_view purpose,
+                  std::initializer_list<std::string_view> parts);
+
+/// RFC 4648 section 4, with padding.
+std::string to_base64(bytes_view raw);
+std::optional<bytes> from_base64(std::string_view text);
+
+} // namespace signet::gateway

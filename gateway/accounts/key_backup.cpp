@@ -1,0 +1,189 @@
+#include "gateway/accounts/key_backup.hpp"
+
+#include "gateway/accounts/bulk_files.hpp"
+#include "messages/envelope/saved_text.hpp"
+#include "messages/envelope/secret_file.hpp"
+
+#include <charconv>
+
+namespace signet::gateway {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view backup_heading = "signet-gateway-backup-v1\n", any_heading = "signet-gateway-backup-v";
+constexpr std::size_t backup_bytes_max = std::size_t{1} << 30;
+
+struct backup_contents {
+  std::map<std::string, std::string> files{}, names{};
+  SIGNET_JSON_FIELDS(files, names)
+};
+
+status add_file(backup_contents& to, const gateway_home& from, const fs::path& file) {
+  return client_core::read_file(file, backup_bytes_max).map([&](const bytes& content) {
+    to.files[file.lexically_relative(from.directory()).string()] = to_base64url(content);
+  });
+}
+
+/// Without its subdirectories.
+status add_directory(backup_contents& to, const gateway_home& from, const fs::path& directory) {
+  return list_directory(directory).and_then([&](const std::vector<fs::path>& files) {
+    status added;
+    for (const auto& each : files)
+      if (added && fs::is_regular_file(each) && each.filename().string().find(".new-") == std::string::npos)
+        added = add_file(to, from, each);
+    return added;
+  });
+}
+
+/// The versions and the secret keys, without the read history and the uploads.
+status add_identity(backup_contents& to, const gateway_home& from, const fs::path& directory) {
+  return add_directory(to, from, directory).and_then([&] { return add_directory(to, from, directory / "reading"); });
+}
+
+/// Topics contain these names, so a restored gateway must know them too.
+status add_names(backup_contents& to, const client_core::home& from) {
+  return from.read_aliases().map([&](const std::map<std::string, permalink>& aliases) {
+    for (const auto& [name, who] : aliases)
+      to.names[name] = who.hex();
+    for (const auto& name : from.names())
+      if (const auto own = from.load(name))
+        to.names[name] = own->who().hex();
+  });
+}
+
+/// A name that the home already uses stays as it is.
+status restore_names(const client_core::home& into, const std::map<std::string, std::string>& names,
+                     restore_outcome& outcome) {
+  backup_contents here;
+  return add_names(here, into).and_then([&] {
+    std::map<std::string, permalink> added;
+    for (const auto& [name, hex] : names) {
+      const auto who = permalink::parse(hex);
+      if (who && is_account_name(name) && !here.names.contains(name))
+        added[name] = *who;
+      else if (here.names[name] != hex && std::ranges::binary_search(outcome.restored, name))
+        outcome.shadowed[name] = hex;
+    }
+    return added.empty() ? status{} : into.set_aliases(added);
+  });
+}
+
+/// Leaves out the accounts that this home has removed, and adds the names of the others.
+void prepare_accounts(const gateway_home& into, backup_contents& backup, restore_outcome& outcome) {
+  for (const auto& [file, content] : backup.files) {
+    if (!file.starts_with("accounts/"))
+      continue;
+    const auto name = fs::path{file}.stem().string();
+    const auto account = parse_account(name, as_text(as_utf8(from_base64url(content).value()).view()));
+    if (account && into.is_removed(**account))
+      outcome.removed.push_back(name);
+    else if (account)
+      backup.names.try_emplace(name, (*account)->settings.permalink);
+  }
+  for (const auto& name : outcome.removed) {
+    backup.files.erase("accounts/" + name + ".json");
+    // "0" follows the slash.
+    backup.files.erase(backup.files.lower_bound("identities/" + name + "/"),
+                       backup.files.lower_bound("identities/" + name + "0"));
+  }
+}
+
+result<backup_contents> open_backup(const fs::path& file, const operator_key& with) {
+  const auto raw = client_core::read_file(file, backup_bytes_max);
+  if (!raw)
+    return tl::make_unexpected(raw.error());
+  const auto text = as_text(*raw);
+  const auto version = text.starts_with(any_heading) ? text.substr(any_heading.size()) : "";
+  if (unsigned number = 0;
+      std::from_chars(version.data(), version.data() + version.size(), number).ec == std::errc{} && number > 1)
+    return fail(ec::wrong_format, file.string() + " was written by a newer release; restore it with that release");
+  const auto lock_end =
+      text.starts_with(backup_heading) ? text.find('\n', backup_heading.size()) : std::string_view::npos;
+  if (lock_end == std::string_view::npos)
+    return fail(ec::configuration, file.string() + " was not written by signet gateway backup, or was changed since");
+  const auto key = with.unlock(text.substr(backup_heading.size(), lock_end - backup_heading.size()));
+  if (!key)
+    return tl::make_unexpected(key.error());
+  const auto plain = key->decrypt(as_bytes(backup_heading), as_bytes(text.substr(lock_end + 1)));
+  if (!plain)
+    return fail(ec::corrupt, file.string() + " is damaged or truncated; use another copy");
+  return read_json_text<backup_contents>(as_text(plain->view()));
+}
+
+status check_restorable(const gateway_home& into, const backup_contents& backup) {
+  for (const auto& [name, content] : backup.files) {
+    const fs::path path{name};
+    if (path.is_absolute() || path != path.lexically_normal() || *path.begin() == ".." || !from_base64url(content))
+      return fail(ec::corrupt, "the backup holds an invalid file");
+    const auto here = client_core::read_file(into.directory() / path, backup_bytes_max);
+    if (path.filename() == "v1" && here && to_base64url(*here) != content)
+      return fail(ec::already_exists, "another identity is in " + (into.directory() / path).parent_path().string() +
+                                          "; restore into another --home");
+  }
+  return {};
+}
+
+} // namespace
+
+result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with, const fs::path& file) {
+  const auto names = from.account_names();
+  if (!names)
+    return tl::make_unexpected(names.error());
+  if (names->empty())
+    return fail(ec::not_found, "there are no accounts in " + from.directory().string() + "; check --home");
+  backup_contents backup;
+  for (const auto& name : *names) {
+    const auto added =
+        from.load(name)
+            .and_then([&](const account_config_ptr&) { return from.identities(name).load(name); })
+            .and_then([&](const auto& identity) { return add_identity(backup, from, identity.directory); })
+            .and_then([&] { return add_file(backup, from, from.account_file(name)); });
+    if (!added)
+      return tl::make_unexpected(added.error());
+  }
+  for (const auto& each : {from.directory() / "clusters.json", from.key_file()})
+    if (auto added = add_file(backup, from, each); !added && added.error().code != ec::not_found)
+      return tl::make_unexpected(added.error());
+  if (auto added =
+          add_directory(backup, from, from.removals()).and_then([&] { return add_names(backup, from.owner()); });
+      !added)
+    return tl::make_unexpected(added.error());
+  const auto key = data_key::generate(system_random());
+  return with.lock(key, system_random())
+      .and_then([&](const std::string& lock) {
+        auto out = to_bytes(as_bytes(std::string{backup_heading} + lock + "\n"));
+        append(out, key.encrypt(as_bytes(backup_heading), as_bytes(to_json_text(backup)), system_random()));
+        return write_secret_file(fs::absolute(file), out);
+      })
+      .map([&] { return names->size(); });
+}
+
+result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with, const fs::path& file) {
+  auto backup = open_backup(file, with);
+  if (const auto checked = backup.and_then([&](const auto& each) { return check_restorable(into, each); }); !checked)
+    return tl::make_unexpected(checked.error());
+  restore_outcome outcome;
+  prepare_accounts(into, *backup, outcome);
+  std::vector<new_file> identities, accounts;
+  for (const auto& [name, encoded] : backup->files) {
+    new_file each{into.directory() / name, from_base64url(encoded).value()};
+    const bool is_account = each.path.parent_path() == into.accounts();
+    const auto here = client_core::read_file(each.path, backup_bytes_max);
+    const bool is_new = !here && here.error().code == ec::not_found;
+    if (!is_new && (!here || *here != each.content))
+      outcome.kept.push_back(each.path.string());
+    else if (is_account)
+      outcome.restored.push_back(each.path.stem().string());
+    if (is_new)
+      (is_account ? accounts : identities).push_back(std::move(each));
+  }
+  std::ranges::sort(outcome.restored);
+  // An account appears after its identity.
+  return create_files(into.directory(), identities)
+      .and_then([&] { return create_files(into.directory(), accounts); })
+      .and_then([&] { return restore_names(into.owner(), backup->names, outcome); })
+      .map([&] { return outcome; });
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,28 @@
+#pragma once
+// An encrypted copy of the accounts and their keys.
+//
+//   file = "signet-gateway-backup-v1\n" ‖ lock of the data key (operator_key.hpp) ‖ "\n" ‖ box (data_key.hpp)
+//   box  = JSON: {"files": {path below HOME/gateway: base64url}, "names": {name in HOME: permalink}}
+
+#include "gateway/accounts/gateway_home.hpp"
+#include "messages/envelope/operator_key.hpp"
+
+namespace signet::gateway {
+
+struct restore_outcome {
+  std::vector<std::string> restored{}; ///< The accounts that now have the password and the settings of the backup.
+  std::vector<std::string> kept{};     ///< The paths of the existing files that differ from the backup.
+  std::vector<std::string> removed{};  ///< The accounts that were left out, because this home has removed them.
+  std::map<std::string, std::string>
+      shadowed{}; ///< The permalinks of the restored accounts whose names mean somebody else here.
+};
+
+/// Returns the number of accounts. already_exists: `file` is not replaced.
+result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with,
+                                     const std::filesystem::path& file);
+/// It replaces no file, so it can be repeated after an interruption.
+/// already_exists: the home has another identity under one of the names, and nothing was written.
+result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with,
+                                           const std::filesystem::path& file);
+
+} // namespace signet::gateway

@@ -1,0 +1,69 @@
+#include "gateway/broker/delivery.hpp"
+
+#include "gateway/store/store.hpp"
+
+namespace signet::gateway {
+namespace {
+
+constexpr std::uint8_t retain_flag = 1, released_flag = 2, notice_flag = 4;
+
+} // namespace
+
+mqtt::publish delivery::to_packet(mqtt::protocol_version version, wall_ms now) const {
+  const auto& original = message->packet;
+  mqtt::publish out{id != 0, quality, retain, original.topic, id, {}, original.payload};
+  if (version == mqtt::protocol_version::v311)
+    return out;
+  out.props = original.props;
+  out.props.remove(mqtt::property_id::message_expiry_interval);
+  if (value(message->expires) != 0) {
+    const auto left_s = (value(std::max(message->expires, now)) - value(now) + 999) / 1'000;
+    const auto given_s = original.props.find_number(mqtt::property_id::message_expiry_interval).value_or(UINT32_MAX);
+    out.props.add(mqtt::property_id::message_expiry_interval,
+                  static_cast<std::uint32_t>(std::min<std::uint64_t>(left_s, given_s)));
+  }
+  for (const auto each : identifiers)
+    out.props.add(mqtt::property_id::subscription_identifier, each);
+  return out;
+}
+
+bytes encode_delivery(const delivery& what) {
+  const auto origin = what.from_inbox.value_or(inbox_origin{});
+  auto out = to_bytes(what.recipient.view());
+  append_u16(out, what.id);
+  out.push_back(static_cast<std::uint8_t>(what.quality));
+  out.push_back(static_cast<std::uint8_t>((what.retain ? retain_flag : 0) | (what.is_released ? released_flag : 0) |
+                                          (origin.is_notice ? notice_flag : 0)));
+  bytes identifiers;
+  for (const auto each : what.identifiers)
+    append_u32(identifiers, each);
+  append_sized(out, identifiers);
+  append_sized(out, as_bytes(what.from_inbox ? id_text(origin.id) : std::string{}));
+  append_sized(out, as_bytes(origin.shared_filter));
+  if (what.message && !what.from_inbox)
+    append(out, encode_local_message(*what.message));
+  return out;
+}
+
+delivery decode_delivery(std::uint64_t sequence, bytes_view row) {
+  row_reader fields{row};
+  delivery out;
+  out.sequence = sequence;
+  out.recipient = fields.fixed<permalink>();
+  out.id = read_u16(fields.take(2).data());
+  out.quality = mqtt::qos{fields.take(1)[0]};
+  const auto flags = fields.take(1)[0];
+  out.retain = (flags & retain_flag) != 0;
+  out.is_released = (flags & released_flag) != 0;
+  for (row_reader identifiers{fields.sized()}; !identifiers.rest().empty();)
+    out.identifiers.push_back(read_u32(identifiers.take(4).data()));
+  const auto id = parse_message_id(as_text(fields.sized()));
+  const std::string shared_filter{as_text(fields.sized())};
+  if (id)
+    out.from_inbox = {*id, shared_filter, (flags & notice_flag) != 0};
+  if (!fields.rest().empty())
+    out.message = decode_local_message(fields.rest());
+  return out;
+}
+
+} // namespace signet::gateway

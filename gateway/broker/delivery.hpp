@@ -1,0 +1,39 @@
+#pragma once
+// A message on its way to one MQTT session. Of a message of the inbox, only the id is stored.
+//
+//   deliveries   account ‖ session token u64 → the last packet id u64
+//                account ‖ session token u64 ‖ sequence u64 → recipient ‖ packet id u16 ‖ QoS u8 ‖ flags u8 ‖
+//                  subscription identifiers u32, sized ‖ inbox id as text, sized ‖ shared filter, sized ‖ [the message]
+
+#include "gateway/relay/received.hpp"
+#include "gateway/store/local_message.hpp"
+
+namespace signet::gateway {
+
+struct inbox_origin {
+  message_id id;
+  std::string shared_filter{}; ///< empty unless a shared subscription has chosen this session
+  bool is_notice = false;      ///< the client gets no contents, so its answer acknowledges nothing
+  auto operator<=>(const inbox_origin&) const = default;
+};
+
+struct delivery {
+  local_message_ptr message; ///< null once it is released, and for one of the inbox once it is written
+  mqtt::qos quality = mqtt::qos::at_most_once;
+  bool retain = false;
+  std::vector<std::uint32_t> identifiers{};
+  std::optional<inbox_origin> from_inbox{};
+  permalink recipient{}; ///< of a publish that was also sent to the cluster
+
+  std::uint64_t sequence = 0;
+  mqtt::packet_id id = 0;
+  bool is_released = false; ///< only PUBREL and PUBCOMP remain
+
+  /// The packet is marked as a duplicate if the delivery has an id already.
+  mqtt::publish to_packet(mqtt::protocol_version version, wall_ms now) const;
+};
+
+bytes encode_delivery(const delivery& what);
+delivery decode_delivery(std::uint64_t sequence, bytes_view row);
+
+} // namespace signet::gateway

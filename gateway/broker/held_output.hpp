@@ -1,0 +1,46 @@
+#pragma once
+// The packets for one connection. None leaves before the account's earlier changes are durable, so a crash never takes
+// back what a client has been told.
+
+#include "gateway/broker/mqtt_peer.hpp"
+#include "gateway/core/inbox_window.hpp"
+
+#include <list>
+
+namespace signet::gateway {
+
+class held_output {
+public:
+  held_output(const account_context& context, inbox_window& inbox, mqtt_peer& peer)
+      : context_{context}, inbox_{inbox}, peer_{peer} {}
+
+  /// `acknowledges`: a message of the inbox that counts as delivered once this packet is written.
+  void add(mqtt::packet packet, const std::optional<message_id>& acknowledges = std::nullopt);
+  /// It is returned once the answers to its packets have left.
+  void hold(credit_ptr credit) { open_group().credits.push_back(std::move(credit)); }
+  void add_close() { open_group().closes = true; }
+
+  /// Call it directly after a commit. Returns whether everything has left.
+  bool write();
+  /// Whether further publishes should wait for the disk or the socket.
+  bool is_congested() const { return payload_bytes_ + peer_.link->queued() > (256 << 10); }
+
+private:
+  struct group {
+    std::optional<std::uint64_t> commit;
+    std::vector<std::pair<mqtt::packet, std::optional<message_id>>> packets;
+    std::vector<credit_ptr> credits;
+    std::size_t payload_bytes = 0;
+    bool closes = false;
+  };
+  group& open_group() { return groups_.empty() || groups_.back().commit ? groups_.emplace_back() : groups_.back(); }
+  void write_group(const group& next);
+
+  const account_context& context_;
+  inbox_window& inbox_;
+  mqtt_peer& peer_;
+  std::list<group> groups_;
+  std::size_t payload_bytes_ = 0;
+};
+
+} // namespace signet::gateway

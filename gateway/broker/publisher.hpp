@@ -1,0 +1,50 @@
+#pragma once
+// What becomes of a publish or a will: it is sent to its recipient or ignored, then retained and queued for the
+// account's own subscribers. Only after that does it succeed.
+
+#include "gateway/broker/refusals.hpp"
+#include "gateway/broker/retained_messages.hpp"
+#include "gateway/broker/session_table.hpp"
+#include "gateway/core/send_queue.hpp"
+
+namespace signet::gateway {
+
+local_message_ptr make_local_message(mqtt::publish packet, wall_ms now);
+
+class publisher {
+public:
+  using callback = std::function<void(const status&)>;
+
+  publisher(account_context& context, send_queue& outbox, retained_messages& retained, session_table& sessions)
+      : context_{context}, outbox_{outbox}, retained_{retained}, sessions_{sessions} {}
+
+  /// The message for the cluster; nothing if the topic is ignored.
+  result<std::optional<submission>> translate(const local_message& message) const;
+  /// `then` is called once, possibly at once. Returns the id of the submission, or 0. A will has a `key`, and may have
+  /// no session.
+  std::uint64_t publish(const local_message_ptr& message, const session_ptr& from, callback then,
+                        std::optional<deduplication_key> key = std::nullopt);
+  void report_refusal(const local_message& message, const error& why) const;
+  refused_publish describe_refusal(const local_message_ptr& message, const std::string& client_id,
+                                   const error& why) const;
+
+private:
+  struct accepted_publish {
+    local_message_ptr message;
+    session_ptr from;
+    permalink recipient{};
+    std::optional<digest> fingerprint{}; ///< with QoS 2
+  };
+  status check_space(const local_message& message) const;
+  static bool has_finished(const accepted_publish& what);
+  void finish(const accepted_publish& what);
+  /// Returns whether there were any subscribers.
+  bool distribute(const accepted_publish& what);
+
+  account_context& context_;
+  send_queue& outbox_;
+  retained_messages& retained_;
+  session_table& sessions_;
+};
+
+} // namespace signet::gateway

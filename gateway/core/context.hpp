@@ -1,0 +1,84 @@
+#pragma once
+// What the parts of an account share. An account only decides: it never blocks, reads time and randomness from here,
+// and asks for everything else through account_outputs. The results come back as inputs (service/account_input.hpp).
+
+#include "gateway/relay/receiver.hpp"
+#include "gateway/relay/sender.hpp"
+#include "gateway/runtime/monitoring.hpp"
+
+namespace signet::gateway {
+
+using client_core::deadline;
+
+class account_outputs {
+public:
+  virtual ~account_outputs() = default;
+  /// Each of these three is not called again before its result: send_round, read_result and webhook_answered.
+  virtual void send(send_request request) = 0;
+  virtual void read(read_request request) = 0;
+  virtual void post_webhook(received_ptr message) = 0;
+  /// The next read() starts at the cursor, with a new connection.
+  virtual void close_receiver() = 0;
+  /// In one transaction. The result is commit_finished.
+  virtual void commit(std::vector<row_change> changes) = 0;
+  /// The result is timer_fired.
+  virtual void wake_at(deadline time) = 0;
+};
+
+/// Of the whole gateway. All of it outlives the accounts.
+struct account_environment {
+  const clock_source& clock;
+  random_source& random;
+  const store& disk;
+  peer_names& names;
+  metrics& counts;
+  const std::atomic<bool>& is_stopping; ///< no new work is taken
+  std::int64_t idle_senders_max;        ///< accounts that keep their connection for sending between messages
+};
+
+class account_context {
+public:
+  account_context(const account_environment& in, account_config_ptr settings, account_outputs& to)
+      : shared{in}, config{std::move(settings)}, out{to} {}
+
+  const account_environment shared;
+  account_config_ptr config;
+  account_outputs& out;
+
+  std::string subject() const { return log_field("account", config->name); }
+  /// It has 63 bits, so that a counter can start with it.
+  std::uint64_t random_number() const { return read_u64(random_id<token_nonce>(shared.random).raw.data()) / 2; }
+
+  deadline now() const { return deadline{std::chrono::milliseconds{value(shared.clock.steady())}}; }
+  wall_ms wall() const { return shared.clock.wall(); }
+  /// If it is not, the account is woken then, or earlier. Ask again on each advance.
+  bool is_due(deadline time);
+  void set_timer();
+  void note_timer(deadline time) { timers_.erase(time); }
+
+  bytes key(bytes_view rest) const { return row_key(config->id, rest); }
+  /// The changes until the next commit() are made together.
+  void put(storage::table_ref where, bytes key, bytes value) {
+    changes_.push_back({row_change::kind::put, where, std::move(key), std::move(value)});
+  }
+  void erase(storage::table_ref where, bytes key) {
+    changes_.push_back({row_change::kind::erase, where, std::move(key)});
+  }
+  void erase_prefix(storage::table_ref where, bytes prefix) {
+    changes_.push_back({row_change::kind::erase_prefix, where, std::move(prefix)});
+  }
+  bool has_changes() const { return !changes_.empty(); }
+  void commit();
+  void finish_commit();
+  /// Commits are numbered from 1, and finish in that order.
+  std::uint64_t last_commit() const { return last_commit_; }
+  bool is_durable(std::uint64_t commit) const { return commit <= finished_commits_; }
+
+private:
+  std::vector<row_change> changes_;
+  std::uint64_t last_commit_ = 0, finished_commits_ = 0;
+  deadline wanted_timer_ = deadline::max();
+  std::set<deadline> timers_; // that are set
+};
+
+} // namespace signet::gateway

@@ -1,0 +1,128 @@
+#include "gateway/core/inbox_consumers.hpp"
+
+#include "messages/util/hooks.hpp"
+
+namespace signet::gateway {
+
+std::vector<message_id> ids_of(const std::deque<received_ptr>& messages) {
+  std::vector<message_id> out(messages.size());
+  std::ranges::transform(messages, out.begin(), &received::id);
+  return out;
+}
+
+bool inbox_consumers::remove(const inbox_consumer* consumer) {
+  suspended_.erase(consumer);
+  seeking_.erase(consumer);
+  return members_.erase(consumer) > 0;
+}
+
+void inbox_consumers::give(const inbox_consumer* to, const std::vector<received_ptr>& messages) {
+  constexpr std::size_t bytes_while_full_max = 16 << 20;
+  const auto found = members_.find(to);
+  if (found == members_.end() || suspended_.contains(to))
+    return;
+  auto& state = found->second;
+  if (!to->is_full())
+    state.bytes_while_full = 0;
+  if (state.bytes_while_full > bytes_while_full_max)
+    return void(suspended_.insert(to));
+  std::vector<received_ptr> matching;
+  for (const auto& each : messages)
+    if (to->matches(*each) && state.given.insert(each->id).second)
+      state.bytes_while_full += matching.emplace_back(each)->size_bytes();
+  if (matching.empty())
+    return;
+  state.behind_since = state.behind_since.value_or(context_.wall());
+  const auto kept_alive = state.consumer;
+  kept_alive->take(std::move(matching));
+}
+
+void inbox_consumers::give_to_all(const std::vector<received_ptr>& messages) {
+  std::vector<const inbox_consumer*> all;
+  for (const auto& [consumer, state] : members_)
+    all.push_back(consumer);
+  for (const auto* each : all)
+    give(each, messages);
+}
+
+void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
+  if (const auto found = members_.find(of); found != members_.end())
+    found->second.given.erase(id);
+}
+
+void inbox_consumers::forget(const message_id& id) {
+  for (auto& [consumer, state] : members_)
+    state.given.erase(id);
+}
+
+void inbox_consumers::forget_all() {
+  for (auto& [consumer, state] : members_) {
+    state.consumer->give_back();
+    state.given.clear();
+  }
+}
+
+inbox_consumers::demand inbox_consumers::find_demand() {
+  constexpr std::chrono::seconds pause_max{1};
+  auto out = demand::none;
+  for (auto& [consumer, state] : members_) {
+    if (suspended_.contains(consumer))
+      continue;
+    if (!consumer->is_full()) {
+      state.full_since.reset();
+      out = std::max(out, demand::more);
+      continue;
+    }
+    state.full_since = state.full_since.value_or(context_.now());
+    if (!context_.is_due(*state.full_since + pause_max) || SIGNET_BUG("DEAD_READER_STALLS_OTHERS"))
+      out = demand::pause;
+  }
+  return out;
+}
+
+/// The wall clock also counts the time for which the machine was suspended, and a step backwards only causes an early
+/// repeat.
+void inbox_consumers::limit_queue_age() {
+  const auto now = context_.wall();
+  for (auto& [consumer, state] : members_) {
+    const bool is_behind = consumer->has_queued() || (consumer->is_full() && !suspended_.contains(consumer));
+    state.behind_since = is_behind ? std::optional{state.behind_since.value_or(now)} : std::nullopt;
+    if (!is_behind || value(now) - value(*state.behind_since) < queue_age_ms_max)
+      continue;
+    log_warning("inbox_read_again", context_.subject(), log_field("reason", "a reader has been behind for 30 s"));
+    state.behind_since.reset();
+    for (const auto& each : state.consumer->give_back())
+      state.given.erase(each);
+    suspended_.insert(consumer);
+  }
+}
+
+bool inbox_consumers::resume_ready() {
+  return std::erase_if(suspended_, [](const inbox_consumer* each) { return !each->is_full() && each->is_ready(); }) > 0;
+}
+
+void inbox_consumers::seek_end(const inbox_consumer* consumer) {
+  if (members_.contains(consumer))
+    seeking_[consumer] = false;
+}
+
+bool inbox_consumers::seeks_end() const {
+  return std::ranges::any_of(seeking_, [&](const auto& each) { return !suspended_.contains(each.first); });
+}
+
+void inbox_consumers::begin_search() {
+  for (auto& [consumer, is_in_step] : seeking_)
+    is_in_step = true;
+}
+
+void inbox_consumers::report_end(const status& how) {
+  std::vector<consumer_ptr> answered;
+  for (const auto& [consumer, is_in_step] : seeking_)
+    if (!how || (is_in_step && !suspended_.contains(consumer)))
+      answered.push_back(members_.at(consumer).consumer);
+  for (const auto& each : answered)
+    if (seeking_.erase(each.get()) > 0)
+      each->on_end(how);
+}
+
+} // namespace signet::gateway

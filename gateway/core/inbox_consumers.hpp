@@ -1,0 +1,79 @@
+#pragma once
+// The consumers of an inbox, and how they pace its reading.
+//
+// A consumer that is full pauses the reading, so that all consumers get every message. After a second, it no longer
+// delays those that have room. If it falls too far behind, it is suspended, and later starts again with the
+// unacknowledged messages.
+
+#include "gateway/core/context.hpp"
+
+namespace signet::gateway {
+
+/// Its functions may call the window.
+class inbox_consumer {
+public:
+  virtual ~inbox_consumer() = default;
+  virtual bool matches(const received& message) const = 0;
+  virtual void take(std::vector<received_ptr> messages) = 0;
+  virtual bool is_full() const = 0;
+  /// Whether it could pass a message on now.
+  virtual bool is_ready() const { return true; }
+  /// Whether it has taken messages that it has not passed on yet.
+  virtual bool has_queued() const { return false; }
+  /// Discards those messages, and returns their ids. It must not call the window.
+  virtual std::vector<message_id> give_back() { return {}; }
+  /// The answer to find_end().
+  virtual void on_end(const status&) {}
+};
+using consumer_ptr = std::shared_ptr<inbox_consumer>;
+
+std::vector<message_id> ids_of(const std::deque<received_ptr>& messages);
+
+/// A message may be deleted in the cluster, so a copy waits at most this long for a consumer.
+inline constexpr std::uint64_t queue_age_ms_max = 30'000;
+
+class inbox_consumers {
+public:
+  explicit inbox_consumers(account_context& context) : context_{context} {}
+
+  void add(const consumer_ptr& consumer) { members_.try_emplace(consumer.get(), member{consumer}); }
+  bool remove(const inbox_consumer* consumer);
+  bool is_empty() const { return members_.empty(); }
+
+  /// A consumer gets the matching messages that it has not had.
+  void give(const inbox_consumer* to, const std::vector<received_ptr>& messages);
+  void give_to_all(const std::vector<received_ptr>& messages);
+  /// The message may be given again.
+  void forget(const inbox_consumer* of, const message_id& id);
+  void forget(const message_id& id);
+  void forget_all();
+
+  enum class demand : std::uint8_t { none, more, pause };
+  demand find_demand();
+  /// Call it every few seconds.
+  void limit_queue_age();
+  /// True: the inbox must be read again for a consumer that was suspended.
+  bool resume_ready();
+
+  void seek_end(const inbox_consumer* consumer);
+  bool seeks_end() const;
+  /// The step that starts now answers those that seek the end.
+  void begin_search();
+  void report_end(const status& how);
+
+private:
+  struct member {
+    consumer_ptr consumer;
+    std::set<message_id> given{};
+    std::optional<deadline> full_since{};
+    std::size_t bytes_while_full = 0;
+    std::optional<wall_ms> behind_since{}; ///< no check since then has found that it has caught up
+  };
+
+  account_context& context_;
+  std::map<const inbox_consumer*, member> members_;
+  std::set<const inbox_consumer*> suspended_;
+  std::map<const inbox_consumer*, bool> seeking_; // true: the last step has started after it has asked
+};
+
+} // namespace signet::gateway

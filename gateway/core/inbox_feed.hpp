@@ -1,0 +1,56 @@
+#pragma once
+// The inbox as an HTTP request reads it.
+
+#include "gateway/core/inbox_consumers.hpp"
+#include "gateway/runtime/handoff.hpp"
+
+namespace signet::gateway {
+
+/// Passes the inbox to the fiber of a request. An empty list means that the feed is full, or that the end of the inbox
+/// has been reached.
+class inbox_feed final : public inbox_consumer {
+public:
+  explicit inbox_feed(std::size_t capacity) : capacity_{capacity} {}
+
+  bool matches(const received&) const override { return true; }
+  void take(std::vector<received_ptr> messages) override {
+    count_ += messages.size();
+    for (const auto& each : messages)
+      size_bytes_ += each->size_bytes();
+    lists.put(std::move(messages));
+    if (is_full())
+      on_end({});
+  }
+  bool is_full() const override { return count_ >= capacity_ || size_bytes_ > (2 << 20); }
+  bool has_queued() const override { return count_ > 0; }
+  std::vector<message_id> give_back() override {
+    std::vector<message_id> out;
+    lists.erase_if([&](const result<std::vector<received_ptr>>& list) {
+      if (!list)
+        return false;
+      release(*list);
+      for (const auto& each : *list)
+        out.push_back(each->id);
+      return !list->empty();
+    });
+    return out;
+  }
+  void on_end(const status& how) override {
+    lists.put(how.map([] { return std::vector<received_ptr>{}; }));
+  }
+  /// In the actor, once the request has taken these messages.
+  void release(const std::vector<received_ptr>& messages) {
+    count_ -= messages.size();
+    for (const auto& each : messages)
+      size_bytes_ -= each->size_bytes();
+  }
+
+  handoff<result<std::vector<received_ptr>>> lists;
+
+private:
+  const std::size_t capacity_;
+  std::size_t count_ = 0, size_bytes_ = 0;
+};
+using feed_ptr = std::shared_ptr<inbox_feed>;
+
+} // namespace signet::gateway

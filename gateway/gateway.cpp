@@ -1,0 +1,241 @@
+#include "gateway/gateway.hpp"
+
+#include "actors/bridge/bridge.hpp"
+#include "actors/bridge/websocket.hpp"
+#include "actors/supervision/caf_config.hpp"
+#include "actors/supervision/periodic.hpp"
+#include "gateway/account_actor.hpp"
+#include "gateway/connection_actor.hpp"
+#include "gateway/health.hpp"
+#include "gateway/http/routes.hpp"
+#include "gateway/store/threaded_store.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/send.hpp>
+#include <future>
+
+namespace signet::gateway {
+namespace {
+
+using namespace std::chrono_literals;
+
+std::string url_of(std::string_view scheme, const std::string& host, std::uint16_t port) {
+  return std::string{scheme} + "://" + (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" +
+         std::to_string(port);
+}
+
+void log_refused_connection(const char* why, const std::string& source) {
+  static const std::map<std::string_view, std::string_view> advice{
+      {"origin", "allow the page's origin with --origin"},
+      {"tls", "connect with TLS 1.2 or newer, and trust the authority of the gateway's certificate"},
+      {"websocket", "open a WebSocket at /mqtt with the subprotocol mqtt"},
+      {"not_mqtt", "connect with MQTT 3.1.1 or 5, and check that the client uses the right port"}};
+  const auto found = advice.find(why);
+  log_warning("connection_refused", " reason=" + std::string{why},
+              " from=" + source + (found == advice.end() ? "" : log_field("next", found->second)));
+}
+
+result<endpoint> find_listener(std::string_view scheme, const std::string& address) {
+  auto at = parse_listener(address);
+  if (at && !at->is_loopback() && (scheme == "mqtt" || scheme == "ws" || scheme == "http"))
+    log_warning(
+        "listener_unencrypted", " url=" + url_of(scheme, at->host, at->port),
+        log_field("next", "passwords and messages can be read on the network; use --" + std::string{scheme} + "s"));
+  return at;
+}
+
+result<bridge_settings> bridge_settings_for(const gateway_settings& from) {
+  bridge_settings out;
+  // Paho sends the gateway's own address as its origin.
+  auto origins = from.origins;
+  if (!origins.empty())
+    origins.emplace_back(websocket::own_origin);
+  for (const auto& [kind, address] : {std::pair{channel_kind::tcp, from.mqtt},
+                                      {channel_kind::tls, from.mqtts},
+                                      {channel_kind::ws, from.ws},
+                                      {channel_kind::wss, from.wss}}) {
+    if (address.empty())
+      continue;
+    const auto at = find_listener(scheme_of(kind), address);
+    if (!at)
+      return tl::make_unexpected(at.error());
+    out.listeners.push_back(
+        {kind, at->host, at->port, from.certificate, from.key, origins, "--" + std::string{scheme_of(kind)}});
+  }
+  out.on_refusal = log_refused_connection;
+  out.on_early_end = [](const std::string& why, const std::string& source) {
+    log_frequent("connection_closed", " code=no_connect" + log_field("reason", why), " from=" + source, false);
+  };
+  out.offers_qos_2 = true;
+  out.packet_limits = {.topic_size_max = 4'096,
+                       .topic_depth_max = 200,
+                       .filters_max = 20'000,
+                       .client_id_size_max = 1'024,
+                       .properties_max = 1'024,
+                       .property_bytes_max = 256 << 10,
+                       .accepts_bridges = true};
+  out.limits.strangers_per_address_max = 256;
+  out.first_packet_bytes_max = connect_bytes_max;
+  out.in_credit_max = link_credit_bytes;
+  out.out_bytes_max = 2 * packet_bytes_max;
+  return out;
+}
+
+} // namespace
+
+struct running_gateway::state {
+  state(gateway_settings from, std::unique_ptr<store> disk)
+      : settings{std::move(from)}, shared{settings.access, std::move(disk)} {}
+  ~state();
+  void start_actors();
+  status load_certificate();
+  status listen_for_http();
+  status listen_for_mqtt();
+
+  const gateway_settings settings;
+  services shared;
+  caf_config config{std::clamp<std::int64_t>(std::thread::hardware_concurrency(), 2, 12)};
+  caf::actor_system system{config};
+  supervision::supervisor_actor root;
+  account_directory accounts{
+      shared,
+      {[this](const account_handle_ptr& added) {
+         caf::anon_send(root, supervision::add_child{
+                                  std::make_shared<const supervision::child_spec>(account_child(shared, added))});
+       },
+       [this](const account_handle& handle, const account_config& removed) {
+         caf::anon_send(root, supervision::remove_child{child_id_of(handle, removed)});
+       }}};
+  login_checker logins{accounts, shared.counts};
+  cluster_watch cluster{shared, accounts};
+  readiness ready{shared, cluster};
+  std::atomic<std::shared_ptr<const tls_context>> certificate;
+  bridge_settings for_mqtt;
+  std::optional<bridge> mqtt;
+  std::optional<http_server> http;
+  std::vector<std::string> urls;
+};
+
+void running_gateway::state::start_actors() {
+  supervision::supervisor_options each_alone;
+  each_alone.rules = {supervision::strategy::one_for_one, {SIZE_MAX, 60s}, {100ms, 10s, 50ms}};
+  root = system.spawn(supervision::supervisor, each_alone, std::vector<supervision::child_spec>{});
+  shared.names.refresh();
+  accounts.scan();
+  const auto upkeep = supervision::periodic("upkeep", 1s, [this] {
+    shared.names.refresh();
+    accounts.scan();
+    shared.disk->measure_space();
+    erase_expired_keys(*shared.disk, system_clock().wall());
+    shared.disk->destroy_deleted_contents();
+    return std::chrono::microseconds{1s};
+  });
+  caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(upkeep)});
+  cluster.start();
+}
+
+status running_gateway::state::load_certificate() {
+  if (settings.mqtts.empty() && settings.wss.empty() && settings.https.empty())
+    return {};
+  if (settings.certificate.empty() || settings.key.empty())
+    return fail(ec::configuration, "a listener with TLS needs --certificate FILE and --key FILE");
+  return tls_context::load(settings.certificate, settings.key).map([&](std::shared_ptr<const tls_context> loaded) {
+    certificate = loaded;
+    if (http)
+      http->set_certificate(std::move(loaded));
+  });
+}
+
+status running_gateway::state::listen_for_mqtt() {
+  return bridge_settings_for(settings).and_then([&](bridge_settings made) {
+    for_mqtt = std::move(made);
+    auto started = mqtt.emplace(for_mqtt).start(
+        [this](client_link_ptr link) { return spawn_connection(system, logins, std::move(link)); });
+    for (const auto& each : mqtt->listening())
+      urls.push_back(url_of(scheme_of(each.kind), each.address, each.port));
+    return started;
+  });
+}
+
+status running_gateway::state::listen_for_http() {
+  const auto figures = [this] {
+    const auto served = certificate.load();
+    return metrics_text(
+        shared, {mqtt->connections(), http->connections(), served ? std::optional{served->left_s()} : std::nullopt});
+  };
+  http.emplace([with = route_services{shared, logins, [this] { return ready.check(); }, figures}](auto&&... request) {
+    answer_request(with, request...);
+  });
+  http->set_certificate(certificate.load());
+  for (const auto& [scheme, address] : {std::pair{std::string{"http"}, settings.http}, {"https", settings.https}}) {
+    if (address.empty())
+      continue;
+    const auto at = find_listener(scheme, address);
+    const auto port = at ? http->listen(*at, scheme == "https", "--" + scheme) : tl::make_unexpected(at.error());
+    if (!port)
+      return tl::make_unexpected(port.error());
+    urls.push_back(url_of(scheme, at->host, *port));
+  }
+  http->start();
+  return {};
+}
+
+running_gateway::state::~state() {
+  shared.is_stopping = true;
+  if (mqtt)
+    mqtt->stop_accepting();
+  // The first pause lets the accounts take the packets that have arrived.
+  const auto until = in(5s);
+  do
+    std::this_thread::sleep_for(50ms);
+  while ((shared.counts.messages_queued > 0 || shared.counts.acknowledgements_queued > 0) && in({}) < until);
+  shared.stopped.request_stop();
+  shared.file_jobs.stop();
+  shared.node_jobs.stop();
+  if (http)
+    http->stop();
+  cluster.stop();
+  if (root) {
+    const auto ended = std::make_shared<std::promise<void>>();
+    const auto over = ended->get_future();
+    root->attach_functor([ended] { ended->set_value(); });
+    caf::anon_send_exit(root, caf::exit_reason::user_shutdown);
+    over.wait();
+  }
+  mqtt.reset();
+  system.await_all_actors_done();
+  shared.webhooks.reset();
+  shared.disk->flush();
+}
+
+running_gateway::running_gateway(std::unique_ptr<state> started) : state_{std::move(started)} {}
+running_gateway::~running_gateway() = default;
+
+result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings settings) {
+  for (const auto& url : settings.access.urls)
+    if (const auto parsed = client_core::parse_node_url(url); !parsed)
+      return tl::make_unexpected(parsed.error());
+  const auto& home = settings.access.home;
+  auto disk = std::make_unique<threaded_store>();
+  const auto opened = home.make_directories().and_then([&] { return disk->open(home.store()); });
+  if (!opened)
+    return tl::make_unexpected(opened.error());
+  std::error_code left_over;
+  std::filesystem::remove_all(home.spool(), left_over);
+  auto started = std::make_unique<state>(std::move(settings), std::move(disk));
+  return started->load_certificate()
+      .map([&] { started->start_actors(); })
+      .and_then([&] { return started->listen_for_mqtt(); })
+      .and_then([&] { return started->listen_for_http(); })
+      .map([&] { return std::unique_ptr<running_gateway>{new running_gateway{std::move(started)}}; });
+}
+
+std::vector<std::string> running_gateway::listening() const { return state_->urls; }
+
+void running_gateway::reload() {
+  const auto loaded = state_->load_certificate().and_then([&] { return state_->mqtt->reload(state_->for_mqtt); });
+  if (!loaded)
+    log_warning("certificate_not_reloaded", {}, log_field("reason", render(loaded.error())));
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,34 @@
+#pragma once
+// The gateway: plain MQTT and HTTP for clients that cannot sign (docs/gateway.md). ARCHITECTURE.md shows its actors.
+
+#include "gateway/relay/node_access.hpp"
+
+namespace signet::gateway {
+
+struct gateway_settings {
+  node_access access;
+  /// Each is ADDRESS:PORT, or empty. Port 0 selects a free one.
+  std::string mqtt{}, mqtts{}, ws{}, wss{}, http{}, https{};
+  std::string certificate{}, key{};
+  std::vector<std::string> origins{}; ///< of pages that may open a WebSocket
+};
+
+class running_gateway {
+public:
+  /// Call block_stop_signals() and start_logging() first. It starts also while no node can be reached.
+  static result<std::unique_ptr<running_gateway>> start(gateway_settings settings);
+  /// Waits up to 5 s for the messages in progress, and closes all connections.
+  ~running_gateway();
+
+  /// URLs, such as mqtt://127.0.0.1:1884 and http://127.0.0.1:8080.
+  std::vector<std::string> listening() const;
+  /// Reads the certificate and its key again. After an error, which is logged, the earlier ones stay in use.
+  void reload();
+
+private:
+  struct state;
+  explicit running_gateway(std::unique_ptr<state> started);
+  std::unique_ptr<state> state_;
+};
+
+} // namespace signet::gateway

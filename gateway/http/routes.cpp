@@ -1,0 +1,110 @@
+#include "gateway/http/routes.hpp"
+
+#include "gateway/http/exchange.hpp"
+
+namespace signet::gateway {
+namespace {
+
+constexpr std::string_view openapi_text =
+#include "embedded/gateway/http/openapi.json.inc"
+    ;
+
+/// /v1/COLLECTION or /v1/COLLECTION/ARGUMENT
+struct account_route {
+  std::string_view method, collection;
+  bool has_argument;
+  status (*answer)(const exchange&, const std::string& argument);
+};
+constexpr std::array<account_route, 4> account_routes{{{"POST", "messages", true, send_message},
+                                                       {"GET", "inbox", false, read_inbox},
+                                                       {"DELETE", "inbox", true, acknowledge_messages},
+                                                       {"GET", "files", true, download_file}}};
+
+/// Answers with 405 otherwise.
+bool has_method(http_connection& connection, const http_request& request, std::string_view method) {
+  if (request.method == method || (method == "GET" && request.method == "HEAD"))
+    return true;
+  const std::string allowed{method == "GET" ? "GET, HEAD" : method};
+  connection.respond_with_problem(405, {ec::malformed, "this path takes " + allowed}, {{"Allow", allowed}});
+  return false;
+}
+
+/// Returns false if there is no such route.
+bool answer_without_login(const route_services& with, http_connection& connection, const http_request& request) {
+  const auto name = request.path.size() == 1 ? request.path.front() : "";
+  if (name != "healthz" && name != "readyz" && name != "metrics" && name != "openapi.json")
+    return false;
+  if (!has_method(connection, request, "GET"))
+    return true;
+  if (name == "metrics")
+    connection.respond(200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, with.metrics_text());
+  else if (name == "openapi.json")
+    connection.respond(200, json_headers, openapi_text);
+  else if (const auto ready = name == "readyz" ? with.check_ready() : status{}; !ready)
+    connection.respond_with_problem(ready.error());
+  else
+    connection.respond(200, {{"Content-Type", "text/plain; charset=utf-8"}}, "ok\n");
+  return true;
+}
+
+/// Answers the request if it fails.
+std::optional<login> log_in(const route_services& with, http_connection& connection, const http_request& request,
+                            const std::string& address) {
+  // A browser adds stored credentials to the requests that any page makes.
+  if (request.headers.contains("origin")) {
+    connection.respond_with_problem(
+        {ec::not_authorized, "web pages may not use this API; use MQTT over WebSocket, or the JavaScript client"});
+    return std::nullopt;
+  }
+  const auto given = parse_basic_credentials(request.header("authorization"));
+  auto user = given ? with.logins.check(given->user, given->password, address)
+                    : fail(ec::not_authorized, "log in with Basic authentication, as in: curl -u ACCOUNT:PASSWORD");
+  if (user)
+    return std::move(*user);
+  if (user.error().code == ec::rate_limited)
+    connection.respond_with_problem(429, user.error(), {{"Retry-After", "60"}});
+  else
+    connection.respond_with_problem(401, user.error(),
+                                    {{"WWW-Authenticate", R"(Basic realm="signet", charset="UTF-8")"}});
+  return std::nullopt;
+}
+
+status answer_for_account(const account_route& route, const exchange& at) {
+  constexpr std::size_t requests_max = 512;
+  auto& requests = at.user.handle->http_requests;
+  const std::unique_ptr<std::atomic<std::size_t>, void (*)(std::atomic<std::size_t>*)> counted{
+      &requests, [](auto* count) { --*count; }};
+  if (++requests > requests_max)
+    return fail(ec::overloaded, "an account may have 512 requests in progress; wait for some of them");
+  if (at.shared.is_stopping)
+    return fail(ec::unavailable, "the gateway is stopping; try again later");
+  return route.answer(at, at.request.path.back());
+}
+
+} // namespace
+
+void answer_request(const route_services& with, http_connection& connection, const http_request& request,
+                    const http_server::client& from) {
+  if (answer_without_login(with, connection, request))
+    return;
+  const auto& path = request.path;
+  const auto* route = std::ranges::find_if(account_routes, [&](const account_route& each) {
+    return path.size() == (each.has_argument ? 3U : 2U) && path[0] == "v1" && path[1] == each.collection;
+  });
+  if (route == account_routes.end())
+    return connection.respond_with_problem(
+        {ec::not_found, "there is no such path; GET /openapi.json describes them all"});
+  const auto user =
+      has_method(connection, request, route->method) ? log_in(with, connection, request, from.address) : std::nullopt;
+  if (!user)
+    return;
+  from.on_login();
+  const auto answered = answer_for_account(*route, {connection, request, *user, with.shared});
+  if (answered)
+    return;
+  if (route->answer == send_message && answered.error().code != ec::unknown_outcome)
+    ++with.shared.counts.messages_refused;
+  connection.respond_with_problem(answered.error());
+}
+
+} // namespace signet::gateway

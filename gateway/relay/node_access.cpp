@@ -1,0 +1,65 @@
+#include "gateway/relay/node_access.hpp"
+
+#include "actors/supervision/backoff.hpp"
+#include "clients/cpp/encryption_keys.hpp"
+#include "gateway/runtime/monitoring.hpp"
+
+namespace signet::gateway {
+namespace {
+
+client_core::client_options options_for_account(client_core::client_options options, const permalink& account) {
+  options.advice.uninvited = readmission_advice(account);
+  options.needs_newest_keys = true;
+  return options;
+}
+
+} // namespace
+
+status use_gateway_key(node_access& access) {
+  return access.home.load_key().map([&](signing_key key) {
+    access.options.advice.limited =
+        "the node limits the logins of this address. Ask the cluster's operator to run: signet member add-gateway " +
+        key.public_half().hex();
+    access.options.gateway_key = std::make_shared<const signing_key>(std::move(key));
+  });
+}
+
+account_connection::account_connection(const node_access& access, client_core::own_identity identity)
+    : where{access.home.identities(identity.name)}, who{std::move(identity)}, warn{[account =
+                                                                                        log_field("account", who.name)](
+                                                                                       const std::string& text) {
+        log_frequent("client_warning", account + log_field("text", text), {});
+      }},
+      nodes{where, who, access.urls, options_for_account(access.options, who.who()), warn}, node_count{
+                                                                                                access.urls.size()} {
+  nodes.retry_only_once();
+}
+
+result<std::unique_ptr<account_connection>> account_connection::open(const node_access& access,
+                                                                     const std::string& account) {
+  return access.home.identities(account).load(account).map(
+      [&](client_core::own_identity who) { return std::make_unique<account_connection>(access, std::move(who)); });
+}
+
+void account_connection::announce_key(const account_config& account, client_core::client& node) const {
+  if (account.settings.privacy != "off")
+    client_core::try_announce_reading_key(where, who, node, warn);
+}
+
+std::string readmission_advice(const permalink& account) {
+  return "ask the cluster's operator to run: signet member add " + account.hex();
+}
+
+bool is_account_refused(const error& problem) {
+  return client_core::is_login_denied(problem) || problem.code == ec::banned || problem.code == ec::not_invited;
+}
+
+std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures, random_source& random) {
+  using namespace std::chrono_literals;
+  // Nodes limit the failed logins of an address, which all accounts share.
+  const auto rule =
+      is_account_refused(problem) ? supervision::backoff_rule{2s, 60s, 1s} : supervision::backoff_rule{100ms, 2s, 20ms};
+  return supervision::backoff_delay(rule, failures, random);
+}
+
+} // namespace signet::gateway

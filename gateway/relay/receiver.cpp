@@ -1,0 +1,141 @@
+#include "gateway/relay/receiver.hpp"
+
+namespace signet::gateway {
+namespace {
+
+struct inbox_extent {
+  std::uint64_t inbox_end = 0;
+  std::optional<std::uint64_t> acknowledged{}; ///< a node of 0.2.0 does not say
+  std::uint64_t inbox_read = 0;
+  SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read)
+};
+
+} // namespace
+
+status message_receiver::open(const account_config& account) {
+  return inbox_ ? status{} : account_connection::open(access_, account.name).and_then([&](auto opened) {
+    // Acknowledgements are saved under the key that has read the message, also after that key was replaced.
+    if (auto inherited = client_core::read_history::inherit(opened->where, opened->who); !inherited)
+      return inherited;
+    connection_ = std::move(opened);
+    auto& to = *connection_;
+    inbox_.emplace(to.where, to.who, to.nodes, account.settings.privacy != "off", to.warn);
+    may_repeat_ = to.who.versions.size() > 1;
+    return status{};
+  });
+}
+
+read_result message_receiver::run(const account_config& account, const read_request& request) {
+  auto out = acknowledge_and_read(account, request);
+  if (out.read && inbox_->is_cursor_confirmed() && (out.is_at_end || inbox_->is_cursor_held()))
+    is_cursor_behind_ = false;
+  out.is_cursor_behind = is_cursor_behind_;
+  // Only busy accounts keep their keys loaded.
+  if (inbox_ && client_core::in({}) > busy_until_)
+    inbox_->unload_keys();
+  if (!out.messages.empty())
+    busy_until_ = client_core::in(std::chrono::seconds{1});
+  return out;
+}
+
+read_result message_receiver::acknowledge_and_read(const account_config& account, const read_request& request) {
+  read_result out;
+  out.read = out.acknowledged = open(account).and_then([&] { return inbox_->acknowledge_only(request.acknowledged); });
+  if (out.acknowledged && !request.acknowledged.empty() && !inbox_->is_cursor_confirmed())
+    is_cursor_behind_ = true;
+  if (inbox_ && request.rewinds)
+    inbox_->rewind();
+  if (inbox_ && request.discards_waiting && inbox_->needs_receive()) // also after a failure, as it is asked only once
+    connection_->nodes.close();
+  if (!out.read)
+    return out;
+  if (request.wants_messages) {
+    auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
+    if (!messages) {
+      out.read = tl::make_unexpected(messages.error());
+      return out;
+    }
+    out.is_at_end = request.finds_end && messages->empty();
+    out.read = skip_read_under_earlier_keys(*messages).and_then(
+        [&] { return describe(account, std::move(*messages), out.messages); });
+    if (!out.read) {
+      inbox_->rewind();
+      return out;
+    }
+  }
+  if (!inbox_->needs_receive())
+    out.socket = connection_->nodes.current()->socket();
+  return out;
+}
+
+status message_receiver::describe(const account_config& account, std::vector<clients::message> messages,
+                                  std::vector<received_ptr>& into) {
+  if (!messages.empty())
+    names_.refresh();
+  for (auto& each : messages) {
+    const auto id = client_core::inbox::key_of_returned(each);
+    const auto author = permalink::parse(each.author).value_or(permalink{});
+    const auto expires = find_deadline(inbox_->expiry_of(id));
+    if (!expires)
+      return tl::make_unexpected(expires.error());
+    into.push_back(std::make_shared<const received>(
+        received{id, std::move(each), author, names_.name_of(account, author), *expires}));
+  }
+  return {};
+}
+
+result<client_core::deadline> message_receiver::find_deadline(wall_ms expires) {
+  constexpr std::uint64_t left_ms_max = std::uint64_t{UINT32_MAX} * 1'000;
+  if (value(expires) == 0)
+    return client_core::deadline::max();
+  return connection_->nodes.current()->cluster_time().map([&](wall_ms now) {
+    return client_core::in(
+        std::chrono::milliseconds{std::min(value(std::max(expires, now)) - value(now), left_ms_max)});
+  });
+}
+
+/// A cursor belongs to a signing key, so after a key rotation the node delivers the inbox from its start.
+status message_receiver::skip_read_under_earlier_keys(std::vector<clients::message>& messages) {
+  if (!may_repeat_ || messages.empty())
+    return {};
+  const auto answer = connection_->nodes.current()->ask_json("readers", nlohmann::json::object());
+  if (!answer)
+    return answer.error().code == ec::wrong_format ? status{} : tl::make_unexpected(answer.error());
+  const auto read_up_to = read_json<inbox_extent>(answer->fields).inbox_read;
+  may_repeat_ = messages.back().position < read_up_to;
+  std::set<message_id> repeated;
+  std::erase_if(messages, [&](const clients::message& each) {
+    if (each.position <= read_up_to)
+      repeated.insert(client_core::inbox::key_of_returned(each));
+    return each.position <= read_up_to;
+  });
+  return inbox_->acknowledge_only(std::move(repeated));
+}
+
+result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
+  using namespace std::chrono_literals;
+  std::optional<client_core::deadline> started; // after the first receive(), which may include a failover
+  for (auto pause = 0ms;; pause = 50ms) {
+    auto messages = inbox_->receive(client_core::in(pause));
+    auto* node = connection_->nodes.current();
+    if (!messages || !messages->empty())
+      return messages;
+    started = started.value_or(client_core::in({}));
+    const auto answer = node->ask_json("readers", nlohmann::json::object());
+    if (!answer && answer.error().code != ec::wrong_format) {
+      connection_->nodes.drop();
+      return tl::make_unexpected(answer.error());
+    }
+    const auto extent = answer ? read_json<inbox_extent>(answer->fields) : inbox_extent{UINT64_MAX};
+    const auto waited = client_core::in({}) - *started;
+    if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged.value_or(0)}) ||
+        (!extent.acknowledged && waited > 1s))
+      return messages;
+    if (waited > node->timeout()) {
+      connection_->nodes.drop();
+      return fail(ec::unknown_outcome, "the node does not deliver the rest of the inbox");
+    }
+  }
+}
+
+} // namespace signet::gateway

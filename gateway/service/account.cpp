@@ -1,0 +1,58 @@
+#include "gateway/service/account.hpp"
+
+namespace signet::gateway {
+
+account::account(const account_environment& environment, account_config_ptr config, account_outputs& outputs)
+    : context_{environment, std::move(config), outputs}, outbox_{context_}, inbox_{context_},
+      broker_{context_, outbox_, inbox_}, webhook_{std::make_shared<webhook_delivery>(context_, inbox_)} {
+  webhook_->configure();
+  advance();
+}
+
+void account::handle(account_input what) {
+  std::visit([this](auto& each) { this->on(each); }, what);
+  advance();
+}
+
+void account::on(input::client_connected& what) {
+  if (what.password_hash == context_.config->password_hash)
+    return broker_.connect(what.peer, std::move(what.hello));
+  what.peer->refuse(what.hello.version, mqtt::reason_code::not_authorized, "the password of the account has changed");
+}
+
+void account::on(input::feed_opened& what) {
+  inbox_.add_from_start(what.feed);
+  if (what.finds_end)
+    inbox_.find_end(what.feed.get());
+}
+
+void account::on(input::messages_acknowledged& what) {
+  inbox_.acknowledge_durably(what.ids, [saved = what.saved](const status& how) { saved->put(how); });
+}
+
+void account::on(input::settings_changed& what) {
+  const auto earlier = std::exchange(context_.config, std::move(what.config));
+  if (earlier->password_hash != context_.config->password_hash)
+    broker_.disconnect_all(mqtt::reason_code::not_authorized, "the password of the account has changed");
+  broker_.follow_settings();
+  webhook_->configure();
+}
+
+void account::advance() {
+  while (context_.is_due(next_expiry_check_)) {
+    next_expiry_check_ = context_.now() + std::chrono::minutes{1};
+    broker_.erase_expired();
+  }
+  do {
+    broker_.advance();
+    context_.commit();
+    broker_.write_output();
+    webhook_->advance();
+    inbox_.advance();
+  } while (broker_.has_work() || context_.has_changes());
+  // It comes after the commit, so that the row of a will is never later than its message.
+  outbox_.advance();
+  context_.set_timer();
+}
+
+} // namespace signet::gateway

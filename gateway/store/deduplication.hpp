@@ -1,0 +1,62 @@
+#pragma once
+// Keys that make a repeated request harmless: the Idempotency-Key of HTTP, and the packet identifier of QoS 2.
+//
+// A key is stored in the tag of its message, so it becomes durable in the same commit as the signed bytes. It moves to
+// the table `keys` in the commit that records the message as accepted. After a crash it is therefore in one of the two
+// places, unless the message was never published.
+//
+//   tag         submission id 8 ‖ [fingerprint 32 ‖ name]
+//   name        'i' ‖ keyed hash of the header 32  |  'q' ‖ session token 8 ‖ packet id 2 ‖ fingerprint 32
+//   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ [id of the reply, as text]; shorter if it was
+//   damaged replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON key_expiry  time u64 ‖ account ‖
+//   name → nothing, or 'r' if only the reply expires
+
+#include "gateway/store/store.hpp"
+
+namespace signet::gateway {
+
+inline constexpr std::chrono::hours idempotency_key_lifetime{24};
+
+struct deduplication_key {
+  std::string name;
+  digest fingerprint; ///< of the message that was sent under it
+};
+deduplication_key idempotency_key(const account_config& account, std::string_view header, const digest& fingerprint);
+/// A client that has lost its session state may reuse a packet identifier, so another fingerprint is another key.
+deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const digest& fingerprint);
+bool is_packet_key(const deduplication_key& key);
+/// It is stored, and expires, like an idempotency key.
+deduplication_key will_key(const account_config& account, std::uint64_t number);
+
+std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key);
+std::uint64_t submission_in(std::string_view tag);
+std::optional<deduplication_key> key_in(std::string_view tag);
+
+struct accepted_key {
+  digest fingerprint;
+  signet::link link;
+  bool is_private = false;
+  std::string reply{};     ///< as JSON, which says so if it was deleted; only find_key() sets it
+  bool is_damaged = false; ///< the message was accepted, and nothing else is known
+};
+std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name,
+                                     wall_ms now);
+void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what);
+
+struct stored_reply {
+  std::string id;
+  permalink author;
+  wall_ms expires{}; ///< 0: with its key
+  std::string json;
+};
+/// It does nothing unless the key is accepted.
+void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply);
+
+/// Prefixes in `keys`. In the rows of the first one, a session token follows it.
+bytes packet_keys_of(const account_id& account);
+bytes packet_keys_of(const account_id& account, std::uint64_t session,
+                     std::optional<std::uint16_t> packet = std::nullopt);
+/// Submits a change that erases a bounded number of keys and replies, if there are any.
+void erase_expired_keys(store& from, wall_ms now);
+
+} // namespace signet::gateway

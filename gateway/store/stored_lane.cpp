@@ -1,0 +1,225 @@
+#include "gateway/store/stored_lane.hpp"
+
+namespace signet::gateway {
+namespace {
+
+using client_core::lane_file;
+
+bytes encode_messages(std::span<const lane_file::pending> messages) {
+  constexpr std::size_t fixed_bytes = 56;
+  std::size_t size = 0;
+  for (const auto& each : messages)
+    size += fixed_bytes + each.tag.size() + each.body.size();
+  bytes out;
+  out.reserve(size);
+  for (const auto& each : messages) {
+    append_u64(out, value(each.n));
+    append_u64(out, value(each.index));
+    append(out, each.link.view());
+    append_sized(out, as_bytes(each.tag));
+    append_sized(out, each.body);
+  }
+  return out;
+}
+
+void decode_messages(bytes_view raw, std::vector<lane_file::pending>& into) {
+  for (row_reader fields{raw}; !fields.rest().empty();) {
+    auto& message = into.emplace_back();
+    message.n = lane_number{fields.number()};
+    message.index = log_index{fields.number()};
+    message.link = fields.fixed<link>();
+    message.tag = as_text(fields.sized());
+    message.body = to_bytes(fields.sized());
+  }
+}
+
+bytes encode_lane(const lane_file& lane) {
+  bytes out;
+  append_u64(out, value(lane.tail.n));
+  append(out, lane.tail.link.view());
+  append_sized(out, encode_messages(lane.waiting));
+  append(out, encode_messages(lane.refused));
+  return out;
+}
+
+lane_file decode_lane(bytes_view raw) {
+  row_reader fields{raw};
+  lane_file out;
+  out.tail = {lane_number{fields.number()}, fields.fixed<link>()};
+  decode_messages(fields.sized(), out.waiting);
+  decode_messages(fields.rest(), out.refused);
+  return out;
+}
+
+/// A waiting message without a tag was accepted before a restore.
+lane_number last_accepted(const lane_file& lane) {
+  const auto undecided = std::ranges::count_if(lane.waiting, [](const auto& each) { return !each.tag.empty(); });
+  return lane_number{value(lane.tail.n) - static_cast<std::uint64_t>(undecided)};
+}
+
+/// Erases the rows that hold only messages before number `first`.
+void erase_taken_before(storage::write_txn& txn, bytes_view lane, std::uint64_t first) {
+  while (const auto oldest = txn.at_or_after(table::taken, lane)) {
+    if (!as_text(oldest->key).starts_with(as_text(lane)) ||
+        (!storage::is_damaged(oldest->value) && row_reader{oldest->key.subspan(lane.size())}.number() >= first))
+      return;
+    if (!txn.erase(table::taken, to_bytes(oldest->key))) // a damaged key has broken the order
+      return;
+  }
+}
+
+lane_address address_in(bytes_view key) {
+  row_reader fields{key};
+  return {fields.fixed<account_id>(), fields.fixed<public_key>(), fields.fixed<cluster_id>(),
+          fields.fixed<permalink>()};
+}
+
+std::uint64_t end_of_copy(const message_header& header) {
+  return value(header.time) + std::chrono::milliseconds{copy_lifetime}.count();
+}
+
+bool expires_before_its_copy(const lane_file::pending& message) {
+  const auto header = read_header(message.body);
+  return header && value(header->expires) != 0 && value(header->expires) < end_of_copy(*header);
+}
+
+/// The key of the lane's first row in `taken`, if its time has come.
+std::optional<bytes> find_old_copies(const storage::read_txn& txn, bytes_view lane, wall_ms now) {
+  const auto oldest = txn.at_or_after(table::taken, lane);
+  if (!oldest || !as_text(oldest->key).starts_with(as_text(lane)))
+    return std::nullopt;
+  if (storage::is_damaged(oldest->value))
+    return to_bytes(oldest->key);
+  std::vector<lane_file::pending> messages;
+  decode_messages(oldest->value, messages);
+  const auto header = read_header(messages.at(0).body);
+  return header && value(now) < end_of_copy(*header) ? std::nullopt : std::optional{to_bytes(oldest->key)};
+}
+
+/// The copies before a damaged row cannot be sent again without it.
+void keep_consecutive_copies(lane_file& lane) {
+  auto first = lane.taken.end();
+  for (auto n = value(lane.tail.n) - lane.waiting.size();
+       first != lane.taken.begin() && value(std::prev(first)->n) == n; --n)
+    --first;
+  lane.taken.erase(lane.taken.begin(), first);
+}
+
+} // namespace
+
+bytes lane_address::key() const {
+  auto out = row_key(account, signer.view());
+  append(out, cluster.view());
+  append(out, recipient.view());
+  return out;
+}
+
+std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account) {
+  std::vector<waiting_lane> out;
+  scan_prefix(txn, table::lanes, account.view(), [&](const storage::row& row) {
+    waiting_lane lane{address_in(row.key), {}};
+    for (const auto& each : decode_lane(row.value).waiting)
+      lane.tags.push_back(each.tag);
+    if (!lane.tags.empty())
+      out.push_back(std::move(lane));
+  });
+  return out;
+}
+
+std::vector<accepted_end> find_lanes_of_earlier_keys(const storage::read_txn& txn, const account_id& account,
+                                                     const public_key& signer, const cluster_id& cluster) {
+  std::vector<accepted_end> out;
+  scan_prefix(txn, table::lanes, account.view(), [&](const storage::row& row) {
+    const auto address = address_in(row.key);
+    if (address.signer != signer && address.cluster == cluster)
+      out.push_back({address, last_accepted(decode_lane(row.value))});
+  });
+  return out;
+}
+
+void close_lane(storage::write_txn& txn, const lane_address& which, lane_number end_max) {
+  lane_file closed;
+  if (const auto row = find_row(txn, table::lanes, which.key()))
+    closed.tail.n = std::min(last_accepted(decode_lane(*row)), end_max);
+  if (value(closed.tail.n) == 0)
+    txn.erase(table::lanes, which.key());
+  else
+    txn.put(table::lanes, which.key(), encode_lane(closed));
+  erase_prefix(txn, table::taken, which.key());
+}
+
+std::vector<lane_address> find_lanes(const storage::read_txn& txn) {
+  std::vector<lane_address> out;
+  scan_prefix(txn, table::lanes, {}, [&](const storage::row& each) { out.push_back(address_in(each.key)); });
+  return out;
+}
+
+void erase_copies(storage::write_txn& txn, const lane_address& which) {
+  erase_rows_of_person(txn, table::replies, which.account, which.recipient);
+  erase_prefix(txn, table::taken, which.key());
+}
+
+void erase_recipient(storage::write_txn& txn, const lane_address& which) {
+  erase_copies(txn, which);
+  for (const auto& where : {table::deliveries, table::refused})
+    erase_rows_of_person(txn, where, which.account, which.recipient);
+  if (const auto row = find_row(txn, table::lanes, which.key()); row && decode_lane(*row).waiting.empty())
+    txn.erase(table::lanes, which.key());
+}
+
+void erase_old_copies(store& from, wall_ms now) {
+  const auto lanes = find_lanes(from.read());
+  for (const auto& each : lanes)
+    if (find_old_copies(from.read(), each.key(), now))
+      from.write([lane = each.key(), now](storage::write_txn& txn) {
+        while (const auto old = find_old_copies(txn, lane, now))
+          if (!txn.erase(table::taken, *old))
+            return;
+      });
+}
+
+result<lane_file> stored_lane::load() {
+  store_.flush();
+  const auto txn = store_.read();
+  const auto row = find_row(txn, table::lanes, address_.key());
+  auto out = row ? decode_lane(*row) : lane_file{};
+  scan_prefix(txn, table::taken, address_.key(),
+              [&](const storage::row& each) { decode_messages(each.value, out.taken); });
+  keep_consecutive_copies(out);
+  last_taken_ = out.taken.empty() ? link{} : out.taken.back().link;
+  return out;
+}
+
+status stored_lane::save(const lane_file& lane) {
+  // If the newest stored message is no longer among the accepted ones, all rows are replaced.
+  const auto stored_end = std::find_if(lane.taken.rbegin(), lane.taken.rend(), [&](const lane_file::pending& each) {
+                            return each.link == last_taken_;
+                          }).base();
+  // A message that expires early is not stored. Those before it could not be sent again without it.
+  const auto first_added =
+      std::find_if(lane.taken.rbegin(), std::make_reverse_iterator(stored_end), expires_before_its_copy).base();
+  const bool keeps_stored = stored_end != lane.taken.begin() && first_added == stored_end;
+  const auto first_kept = keeps_stored ? value(lane.taken.front().n) : UINT64_MAX;
+  const auto last = lane.taken.empty() ? 0 : value(lane.taken.back().n);
+  last_taken_ = lane.taken.empty() ? link{} : lane.taken.back().link;
+  const bool is_unused = value(lane.tail.n) == 0 && lane.refused.empty();
+  const bool must_wait =
+      !is_flushed_by_caller && (!lane.waiting.empty() || !lane.refused.empty() || !accepted_.empty());
+
+  auto change = [address = address_, head = is_unused ? bytes{} : encode_lane(lane),
+                 added = encode_messages({first_added, lane.taken.end()}), accepted = std::exchange(accepted_, {}),
+                 first_kept, last](storage::write_txn& txn) {
+    auto key = address.key();
+    head.empty() ? void(txn.erase(table::lanes, key)) : txn.put(table::lanes, key, head);
+    erase_taken_before(txn, key, first_kept);
+    append_u64(key, last);
+    if (!added.empty())
+      txn.put(table::taken, key, added);
+    for (const auto& [name, what] : accepted)
+      put_key(txn, address.account, name, what);
+  };
+  must_wait ? store_.write_and_wait(std::move(change)) : store_.write(std::move(change));
+  return {};
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,75 @@
+#pragma once
+// One lane of an account in the gateway's store.
+//
+//   lane     account ‖ signing key ‖ cluster ‖ recipient
+//   lanes    lane → n u64 ‖ link ‖ the waiting messages, sized ‖ the refused messages
+//   taken    lane ‖ n of the last message u64 → accepted messages, kept in case a restore of the cluster loses them
+//   message  n u64 ‖ log index u64 ‖ link ‖ tag, sized ‖ body, sized
+
+#include "clients/cpp/lane_signing.hpp"
+#include "gateway/store/deduplication.hpp"
+
+namespace signet::gateway {
+
+/// Of an accepted message in `taken`, from when it was signed: a day between two backups, and a day for the restore.
+inline constexpr std::chrono::hours copy_lifetime{48};
+
+struct lane_address {
+  account_id account;
+  public_key signer;
+  cluster_id cluster;
+  permalink recipient;
+  bytes key() const;
+};
+
+struct waiting_lane {
+  lane_address address;
+  std::vector<std::string> tags; ///< of its waiting messages
+};
+std::vector<waiting_lane> find_waiting_lanes(const storage::read_txn& txn, const account_id& account);
+struct accepted_end {
+  lane_address address;
+  lane_number n; ///< of the last message that the cluster has accepted
+};
+/// The account's lanes in this cluster that have another signing key than `signer`.
+std::vector<accepted_end> find_lanes_of_earlier_keys(const storage::read_txn& txn, const account_id& account,
+                                                     const public_key& signer, const cluster_id& cluster);
+/// For a lane that cannot be continued. Erases its messages, and keeps the number of the last accepted one, so that a
+/// later loss is noticed. That number becomes at most `end_max`.
+void close_lane(storage::write_txn& txn, const lane_address& which, lane_number end_max = lane_number{UINT64_MAX});
+std::vector<lane_address> find_lanes(const storage::read_txn& txn);
+/// Erases the accepted messages to the lane's recipient and the stored replies from it. The end of the lane remains, so
+/// that a later loss of those messages is noticed.
+void erase_copies(storage::write_txn& txn, const lane_address& which);
+/// Erases the copies, the publishes to that recipient that are queued or set aside, and the lane unless messages wait.
+void erase_recipient(storage::write_txn& txn, const lane_address& which);
+/// Submits changes that erase the accepted messages that are older than copy_lifetime.
+void erase_old_copies(store& from, wall_ms now);
+
+/// Its functions block.
+class stored_lane final : public client_core::lane_owner {
+public:
+  stored_lane(store& in, const lane_address& address) : store_{in}, address_{address} {}
+
+  result<client_core::lane_file> load() override;
+  /// It does not wait for the disk if a crash could only cause accepted messages to be offered to the cluster again.
+  status save(const client_core::lane_file& lane) override;
+  std::span<const reading_key> present_readers() const override { return readers; }
+
+  /// The next save() records this.
+  void note_accepted(std::string key_name, accepted_key what) {
+    accepted_.emplace_back(std::move(key_name), std::move(what));
+  }
+
+  std::vector<reading_key> readers;
+  /// While it is set, save() never waits, so that many lanes can share one commit.
+  bool is_flushed_by_caller = false;
+
+private:
+  store& store_;
+  const lane_address address_;
+  link last_taken_; // of the accepted messages in the store
+  std::vector<std::pair<std::string, accepted_key>> accepted_;
+};
+
+} // namespace signet::gateway
