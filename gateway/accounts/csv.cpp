@@ -18,7 +18,8 @@ char find_separator(std::string_view text) {
     if (!is_quoted)
       unquoted += each;
   }
-  return std::ranges::max(std::array{',', ';', '\t'}, {}, [&](char each) { return std::ranges::count(unquoted, each); });
+  return std::ranges::max(std::array{',', ';', '\t'}, {},
+                          [&](char each) { return std::ranges::count(unquoted, each); });
 }
 
 class csv_reader {

@@ -4,8 +4,8 @@ namespace signet::gateway {
 namespace {
 
 struct preset {
-  /// Only housekeeping topics, never measurements. A filter that starts with + yields to the owner's mappings, which
-  /// are more specific.
+  /// Housekeeping topics, and those of is_fallback_filter(). A filter that starts with + yields to the owner's
+  /// mappings, which are more specific.
   std::vector<std::string> ignore;
   std::uint32_t max_delivery_bytes = 0;
 };
@@ -14,7 +14,7 @@ const std::map<std::string, preset>& presets() {
   static const std::map<std::string, preset> all{
       {"tasmota",
        {{"tasmota/discovery/#", "homeassistant/#", "cmnd/#", "+/+/LWT", "+/+/INFO1", "+/+/INFO2", "+/+/INFO3",
-         "+/+/STATE", "+/+/UPTIME"},
+         "+/+/STATE", "+/+/UPTIME", "+/+/RESULT", "+/+/POWER", "+/+/STATUS"},
         1'200}},
       {"esphome", {{"esphome/discover/#", "homeassistant/#", "+/status", "+/debug"}}},
       {"zigbee2mqtt", {{"zigbee2mqtt/bridge/#", "+/bridge/#", "+/+/availability", "homeassistant/#"}}},
@@ -29,6 +29,10 @@ std::vector<std::string> preset_names() {
   for (const auto& [name, settings] : presets())
     out.push_back(name);
   return out;
+}
+
+bool is_fallback_filter(const account_settings& of, std::string_view filter) {
+  return (filter == "+/+/RESULT" || filter == "+/+/POWER") && std::ranges::count(of.ignore, "tasmota/discovery/#") > 0;
 }
 
 void apply_preset(const std::string& name, account_settings& to) {

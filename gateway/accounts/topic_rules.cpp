@@ -1,5 +1,6 @@
 #include "gateway/accounts/topic_rules.hpp"
 
+#include "gateway/accounts/presets.hpp"
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
@@ -60,7 +61,7 @@ result<topic_route> route_publish(const account_config& account, std::string_vie
     if (is_better(each.filter))
       out = {false, each.peer, std::string{topic}};
   for (const auto& each : account.settings.ignore)
-    if (is_better(each))
+    if (!(out && is_fallback_filter(account.settings, each)) && is_better(each))
       out = {true};
   // A mosquitto bridge reports its state here by default, also in its will.
   if (!out && mqtt::matches("$SYS/broker/connection/#", topic))

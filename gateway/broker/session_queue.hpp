@@ -23,6 +23,11 @@ public:
   session_queue(account_context& context, std::uint64_t token, bool is_stored, gauge_share& account_bytes)
       : context_{context}, account_bytes_{account_bytes}, token_{token}, is_stored_{is_stored} {}
 
+  /// For a stored session. Its last packet id may be damaged or, from release 0.3.0, absent, and late answers must not
+  /// match new deliveries even then.
+  void begin_loading() {
+    last_id_ = saved_id_ = static_cast<mqtt::packet_id>(0x4000 + context_.random_number() % 0x8000);
+  }
   /// Takes the session's rows, in the order of their keys. `suffix` is what follows the token.
   void load(bytes_view suffix, bytes_view row);
   /// Call it before each commit. A delivery that has been written meanwhile is then stored only once.

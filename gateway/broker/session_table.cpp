@@ -55,6 +55,7 @@ session_ptr session_table::load_session(const storage::row& row) {
   auto out = std::make_shared<mqtt_session>(context_, row_reader{row.key.subspan(account_id::size)}.number(),
                                             static_cast<std::uint32_t>(fields.number()), queued_bytes_);
   out->has_packet_keys = true;
+  out->queue.begin_loading();
   out->ends = wall_ms{fields.number()};
   if (value(out->ends) == 0) { // it was connected when the gateway stopped
     out->ends = wall_ms{value(context_.wall()) + std::uint64_t{out->expiry_s} * 1'000};

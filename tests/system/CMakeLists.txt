@@ -104,10 +104,10 @@ signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin
 set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The gateway: unmodified MQTT and HTTP clients.
-foreach(name IN ITEMS clients commands delivery failover firmware http mqtt removals sessions)
+foreach(name IN ITEMS clients commands conformance delivery failover firmware fleet http isolation kills mqtt removals sessions)
   signet_python_test(gateway gateway_${name} 240)
 endforeach()
-set_tests_properties(system_gateway_clients system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)
+set_tests_properties(system_gateway_clients system_gateway_kills system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)
 if(SIGNET_TEST_HOOKS)
   signet_python_test(gateway gateway_faults 300)
   signet_python_test(gateway gateway_exactly_once 240)

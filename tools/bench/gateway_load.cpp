@@ -1,7 +1,8 @@
 // The load of tools/bench/gateway: libmosquitto clients that publish with MQTT 3.1.1 and QoS 1 to a loopback port.
 //
-//   gateway_load PORT TOPIC SECONDS IN_FLIGHT PAYLOAD_BYTES
+//   gateway_load PORT SECONDS IN_FLIGHT PAYLOAD_BYTES TOPIC...
 //
+// The messages go to the topics in turn.
 // Standard input has a line "USER PASSWORD" for each connection. The result is one JSON object on standard output.
 #include <mosquitto.h>
 #include <netinet/in.h>
@@ -26,7 +27,7 @@ using seconds = std::chrono::duration<double>;
 
 struct workload {
   int port;
-  std::string topic;
+  std::vector<std::string> topics;
   seconds duration;
   std::size_t in_flight;
   std::string payload;
@@ -62,8 +63,10 @@ public:
     set_corked(true);
     while (sent_at_.size() < size) {
       const auto now = steady::now();
+      static std::size_t turn = 0;
+      const auto& topic = load_.topics[turn++ % load_.topics.size()];
       int id = 0;
-      require(mosquitto_publish(client_.get(), &id, load_.topic.c_str(), static_cast<int>(load_.payload.size()),
+      require(mosquitto_publish(client_.get(), &id, topic.c_str(), static_cast<int>(load_.payload.size()),
                                 load_.payload.data(), 1, false),
               "publish");
       sent_at_[id] = now;
@@ -150,11 +153,14 @@ void measure(const workload& load) {
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> words{argv + 1, argv + argc};
-  if (words.size() != 5)
-    throw std::runtime_error{"expected the arguments PORT TOPIC SECONDS IN_FLIGHT PAYLOAD_BYTES"};
+  if (words.size() < 5)
+    throw std::runtime_error{"expected the arguments PORT SECONDS IN_FLIGHT PAYLOAD_BYTES TOPIC..."};
   require(mosquitto_lib_init(), "initialize libmosquitto");
-  measure({std::stoi(words[0]), words[1], seconds{std::stod(words[2])}, std::stoul(words[3]),
-           std::string(std::stoul(words[4]), 'x')});
+  measure({std::stoi(words[0]),
+           {words.begin() + 4, words.end()},
+           seconds{std::stod(words[1])},
+           std::stoul(words[2]),
+           std::string(std::stoul(words[3]), 'x')});
   return 0;
 } catch (const std::exception& problem) {
   std::cerr << "gateway_load: " << problem.what() << "\n";

@@ -80,6 +80,9 @@ class Gateway(Server):
             samples = [line.rsplit(" ", 1) for line in got.read().decode().splitlines() if line and line[0] != "#"]
         return {name.removeprefix("signet_gateway_"): float(value) for name, value in samples}
 
+    def threads(self) -> int:
+        return len(list(pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()))
+
     def log_lines(self, *parts: str) -> list[str]:
         """The lines of the log, from all runs, that contain all of `parts`."""
         return [line for line in self.words().split("\n") if all(part in line for part in parts)]

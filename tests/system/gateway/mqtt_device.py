@@ -22,11 +22,11 @@ class Device(mqtt.Connection):
         self.connack = self.receive()
 
     def _packet(self) -> Json | None:
-        """Adds what a node never sends: the RETAIN flag, and PUBREC and PUBCOMP, which have the layout of PUBACK."""
+        """Adds what a node never sends: the RETAIN flag, and the packets of QoS 2, which have the layout of PUBACK."""
         if not self.buffer:
             return None
         original, kind = self.buffer, self.buffer[0] >> 4
-        if kind in (PUBREC, PUBCOMP):
+        if kind in (PUBREC, PUBREL, PUBCOMP):
             self.buffer = bytes([mqtt.PUBACK << 4]) + original[1:]
         if packet := super()._packet():
             return {**packet, "kind": kind, "retain": original[0] & 1 == 1}
@@ -47,6 +47,9 @@ class Device(mqtt.Connection):
     def release(self, packet_id: int) -> None:
         self.send(mqtt.packet(PUBREL, struct.pack(">H", packet_id), 2))
         self.expect(PUBCOMP)
+
+    def answer(self, kind: int, packet_id: int) -> None:
+        self.send(mqtt.packet(kind, struct.pack(">H", packet_id)))
 
     def publish(self, topic: str, payload: bytes, qos: int = 1, **options: Any) -> None:
         """Completes the exchange of this QoS, which must succeed."""

@@ -47,7 +47,7 @@ class Delivery(MqttTest):
             writer.start_publish(f"to/{account.name}", payload)
         for version in (V311, V5):
             reader = self.connect(account, version)
-            self.assertEqual(reader.subscribe("from/+", qos=2), [1])
+            self.assertEqual(reader.subscribe("from/+", qos=1), [1])
             count = 4 if version == V311 else len(payloads)
             got = reader.read(count, acknowledge=version == V5)
             self.assertEqual(got, [(f"from/{sender.name}", each) for each in payloads[:count]])

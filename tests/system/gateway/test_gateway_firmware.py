@@ -30,6 +30,14 @@ class Firmware(MqttTest):
             device.publish(f"tasmota/discovery/A4CF121A2B3C/{name}", b'{"ver":1}', 0, retain=True)
         return device
 
+    def test_the_events_of_tasmota_reach_any_mapping(self) -> None:
+        account = self.add_account("--preset", "tasmota", "--send", "#=bob")
+        device = self.start_tasmota(account)
+        events = [("tele/plug/RESULT", b"door"), ("stat/plug/RESULT", b"button"), ("stat/plug/POWER", b"ON")]
+        for topic, payload in events:
+            device.publish(topic, payload)
+        self.assertEqual(self.typed_bodies_from(account), events)
+
     def test_tasmota(self) -> None:
         account = self.add_account(
             *("--preset", "tasmota", "--send", "tele/plug/SENSOR=bob", "--send", "stat/plug/POWER=bob"),

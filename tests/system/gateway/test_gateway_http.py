@@ -445,25 +445,26 @@ class Limits(HttpTest):
         wait_for("a free place", lambda: client.post("bob", b"accepted", status=None).status == 200)
         self.assertEqual(self.gateway.bodies(), [b"accepted"])
 
-    def test_the_gateway_has_4096_connections_at_a_time(self) -> None:
-        if resource.getrlimit(resource.RLIMIT_NOFILE)[0] < 4_200:
+    def test_the_gateway_has_12288_connections_at_a_time(self) -> None:
+        if resource.getrlimit(resource.RLIMIT_NOFILE)[0] < 12_500:
             self.skipTest("this user may not open enough descriptors")
         client = self.client()
         self.gateway.restart()
-        connections = [client.connect() for _ in range(4_096)]
+        connections = [client.connect() for _ in range(12_288)]
         for each in connections:
             self.addCleanup(each.close)
             each.request("DELETE", "/v1/inbox/invalid", headers=client.login)  # logs in, and needs no node
             each.getresponse().read()
         self.assertRaises(ConnectionError, client.request, "GET", "/healthz")
         self.gateway.wait_for_log("connection_refused", "http_connections")
+        self.assertLessEqual(self.gateway.threads(), 64)
         connections[-1].request("GET", "/metrics")
-        self.assertIn(b"signet_gateway_http_connections 4096", connections[-1].getresponse().read())
+        self.assertIn(b"signet_gateway_http_connections 12288", connections[-1].getresponse().read())
         connections[0].close()
 
         def has_a_free_place() -> bool:
             connections[-1].request("GET", "/metrics")
-            return b"signet_gateway_http_connections 4095" in connections[-1].getresponse().read()
+            return b"signet_gateway_http_connections 12287" in connections[-1].getresponse().read()
 
         wait_for("a free place", has_a_free_place)
         client.post(client.account.name, b"accepted")

@@ -88,7 +88,7 @@ class Sessions(MqttTest):
         resumed = self.connect(account, V311, "meter", clean=False)
         self.assertTrue(resumed.connack["session_present"])
         reader.publish("state/end", b"still subscribed")
-        self.assertEqual(resumed.read(), [("state/end", b"still subscribed")])
+        self.assertEqual(resumed.read(3), [("state/end", each) for each in (b"live", b"live", b"still subscribed")])
         self.assertEqual(self.bodies_from(account), [b"sent and retained"])
 
     def test_accounts_share_no_topics_client_ids_or_inbox(self) -> None:

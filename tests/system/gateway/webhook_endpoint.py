@@ -76,5 +76,5 @@ class WebhookEndpoint(http.server.ThreadingHTTPServer):
         described = DESCRIPTION["webhooks"]["message"]["post"]
         check_headers({each["name"]: each for each in described["parameters"]}, delivery.headers)
         validate(delivery.message, described["requestBody"]["content"][delivery.headers["Content-Type"]]["schema"])
-        assert delivery.headers["webhook-id"] == delivery.message["id"]
+        assert delivery.headers["webhook-id"].removesuffix("-unreadable") == delivery.message["id"]
         return delivery

@@ -22,10 +22,13 @@ from .gateway_clients import (
     MqttReceiver,
     MqttSender,
     Sender,
+    WebhookReceiver,
     open_directly,
 )
 from .model import Finding, Message
 from .people import REQUEST_TIMEOUT_S, Person, json_lines
+
+FLEET_SIZE = 30
 
 
 class GatewayReader(Person):
@@ -50,7 +53,7 @@ class Gateway(Server):
         super().__init__(env.cluster.directory / "gateway.log")
         self.env, self.program = env, env.newer or binary()
         self.home = env.cluster.directory / "home-gateway"
-        self.mqtt_port, self.http_port = free_ports(2)
+        self.mqtt_port, self.http_port, webhook_port = free_ports(3)
         self.urls, self.node_keys = self.present_urls(), env.node_keys()
         self.senders: list[Sender] = [
             MqttSender(env, self.add_account("qos1"), qos=1),
@@ -65,6 +68,11 @@ class Gateway(Server):
             account = self.add_account(name, privacy="preferred")
             self.readers.append(env.add(GatewayReader(self, account)))
             self.clients.append(receiver(env, account, self.readers[-1]))
+        account = self.add_account("hooked", "preferred", "--webhook", f"http://127.0.0.1:{webhook_port}/")
+        self.readers.append(env.add(GatewayReader(self, account)))
+        self.clients.append(WebhookReceiver(env, account, self.readers[-1], webhook_port))
+        self.fleet = [HttpSender(env, each) for each in self.add_fleet()]
+        self.clients += self.fleet
         env.cleanup.callback(self.close)
         self.start()
         for client in self.clients:
@@ -86,13 +94,31 @@ class Gateway(Server):
             timeout=120,
         )
 
-    def add_account(self, name: str, privacy: str | None = None) -> Account:
+    def add_account(self, name: str, privacy: str | None = None, *options: str) -> Account:
         privacy = privacy or self.env.rng.choice(("off", "preferred"))
-        done = self.execute(self.command("add", name, "--allow", "*", "--privacy", privacy))
+        return self.add_accounts(name, "--privacy", privacy, *options)[0]
+
+    def add_fleet(self) -> list[Account]:
+        if not self.env.newer:
+            self.env.command("member", "add-gateway", self.run_offline("key"))
+        file = self.env.cluster.directory / "fleet.csv"
+        file.write_text("name\n" + "".join(f"fleet{number}\n" for number in range(FLEET_SIZE)))
+        return self.add_accounts("--csv", file)
+
+    def run_offline(self, *words: object) -> str:
+        done = self.execute([self.program, "gateway", *map(str, words), "--home", str(self.home)])
         if done.returncode != 0:
-            raise Finding("gateway-add-fails", f"{name}: {done.stderr}")
-        added = json_lines(done.stdout)[-1]
-        return Account(name, added["permalink"], added["password"], self.mqtt_port, self.http_port)
+            raise Finding(f"gateway-{words[0]}-fails", done.stderr)
+        return done.stdout.strip()
+
+    def add_accounts(self, *words: object) -> list[Account]:
+        done = self.execute(self.command("add", *words, "--allow", "*"))
+        if done.returncode != 0:
+            raise Finding("gateway-add-fails", f"{words[0]}: {done.stderr}")
+        return [
+            Account(each["name"], each["permalink"], each["password"], self.mqtt_port, self.http_port)
+            for each in json_lines(done.stdout)
+        ]
 
     # --- its process
 
@@ -180,8 +206,8 @@ class Gateway(Server):
     # --- its load
 
     def submit(self, rng: random.Random) -> None:
-        """Gives one more message to each sender whose backlog is not full."""
-        for sender in self.senders:
+        """Gives one more message to each sender, and to one of the fleet, unless its backlog is full."""
+        for sender in *self.senders, rng.choice(self.fleet):
             if len(sender.backlog) < (IN_FLIGHT_MAX if isinstance(sender, MqttSender) else 3):
                 sender.submit(rng.choice(self.readers) if rng.random() < 0.5 else self.env.any_reader(rng))
 
@@ -198,7 +224,7 @@ class Gateway(Server):
         return message
 
     def is_drained(self) -> bool:
-        return not any(sender.backlog for sender in self.senders)
+        return not any(sender.backlog for sender in (*self.senders, *self.fleet))
 
     def drains(self) -> bool:
         return bool(poll(self.is_drained, REQUEST_TIMEOUT_S))

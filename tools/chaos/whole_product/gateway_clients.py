@@ -7,7 +7,9 @@ import collections
 import contextlib
 import dataclasses
 import http.client
+import http.server
 import json
+import random
 import threading
 import typing
 import urllib.error
@@ -44,6 +46,9 @@ class Client:
 
     def work(self) -> None:
         raise NotImplementedError
+
+    def note_gateway_restore(self) -> None:
+        """The gateway has lost its sessions, its idempotency keys and its read histories."""
 
     def keep_working(self) -> None:
         while not self.is_stopped.is_set():
@@ -129,6 +134,11 @@ class Sender(Client):
             self.changed.wait_for(lambda: self.backlog, 0.2)
             return list(self.backlog)[:count]
 
+    def note_gateway_restore(self) -> None:
+        with self.changed:
+            for message in self.backlog:
+                message.duplicates_max += 1
+
     def recipient_of(self, message: Message) -> str:
         return self.env.people[message.readers[0]].permalink
 
@@ -154,6 +164,10 @@ class MqttSender(Sender, MqttClient):
             if self.expects_session and not has_session:
                 raise Finding("session-lost", f"the gateway has lost the persistent session of {self.account.name}")
             self.expects_session = True
+
+    def note_gateway_restore(self) -> None:
+        super().note_gateway_restore()
+        self.expects_session = False
 
     def on_connection_lost(self) -> None:
         for message in self.in_flight.values():
@@ -219,6 +233,11 @@ class HttpReceiver(HttpClient):
         super().__init__(env, account)
         self.reader = reader
         self.unacknowledged: list[str] = []
+        self.ids: set[str] = set()
+        self.may_repeat: set[str] = set()
+
+    def note_gateway_restore(self) -> None:
+        self.may_repeat = set(self.ids)
 
     def work(self) -> None:
         if self.unacknowledged:
@@ -229,5 +248,37 @@ class HttpReceiver(HttpClient):
             self.unacknowledged.append(message["id"])
             if "unreadable" in message:
                 self.env.note(f"{self.account.name}: {message}")
-            else:
+            elif message["id"] not in self.may_repeat:
+                self.ids.add(message["id"])
                 self.reader.take(message["text"], is_copy=False)
+
+
+class WebhookReceiver(Client):
+    """Its endpoint fails now and then, before or after its work, and discards repeated ids as the manual advises."""
+
+    def __init__(self, env: Environment, account: Account, reader: Person, port: int) -> None:
+        super().__init__(env, account)
+        self.reader, self.rng = reader, random.Random(account.name)
+        self.ids: set[str] = set()
+        receiver = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                self.send_response_only(receiver.take(self.headers["webhook-id"], json.loads(body)))
+                self.end_headers()
+
+        self.server = http.server.HTTPServer(("127.0.0.1", port), Handler)
+        self.server.timeout = 0.2
+
+    def take(self, message_id: str, message: Json) -> int:
+        if self.rng.random() < 0.02:
+            return 503
+        if message_id not in self.ids and "text" in message:
+            self.ids.add(message_id)
+            self.env.counts["webhook deliveries"] += 1
+            self.env.guarded(self.reader.take, message["text"], False)
+        return 500 if self.rng.random() < 0.02 else 204
+
+    def work(self) -> None:
+        self.server.handle_request()

@@ -1,4 +1,4 @@
-"""Accounts of a gateway that send with QoS 1, QoS 2 and idempotency keys, and that receive over MQTT and HTTP."""
+"""Accounts of a gateway that send with QoS 1, QoS 2 and idempotency keys, and that receive over MQTT, HTTP and a webhook."""
 import random
 
 from ..environment import Environment

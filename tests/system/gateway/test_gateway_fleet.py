@@ -1,0 +1,100 @@
+"""Many accounts: the CSV file, the budget of an authorized gateway, and the supplied alerts."""
+
+import csv
+import pathlib
+import re
+import unittest
+
+from gateway_fixture import Account, Gateway, Node, lines
+from mqtt_device import Device, MqttTest
+
+AROUND = pathlib.Path(__file__).resolve().parents[3] / "tools/around"
+
+
+class DeviceFile(MqttTest):
+    def add(self, content, *options, check=True):
+        (self.node.directory / "devices.csv").write_bytes(content)
+        return self.node.signet(
+            "gateway", "add", "--csv", "devices.csv", "--node", self.node.url, *options, check=check
+        )
+
+    def settings(self):
+        return {each["name"]: each for each in self.gateway.command("gateway", "list")}
+
+    def test_files_work_as_spreadsheets_save_them(self):
+        forms = ("utf-8-sig", ",", "\r\n"), ("cp1252", ";", "\r\n"), ("utf-16", "\t", "\r\n"), ("utf-8", ",", "\r")
+        for encoding, separator, end in forms:
+            rows = (
+                "Name|Room|Send|At most once",
+                f'{encoding}\xa0|"a ""big"", old; hall"|"küche/#=bob\nb=bob"|TRUE',
+                "|||",
+            )
+            done = self.add(end.join(rows).replace("|", separator).encode(encoding), "--allow", "bob", "--json")
+            self.assertIn('"Room" is not a setting', done.stderr)
+            account = Account(**lines(done)[0])
+            self.connect(account).publish("küche/licht", b"on")
+            self.assertEqual(self.typed_bodies_from(account), [("küche/licht", b"on")])
+            self.assertTrue(self.settings()[encoding]["at_most_once"])
+
+    def test_a_repeat_adds_only_the_new_rows_and_keeps_the_passwords(self):
+        first = b"name,allow\nmeter,hub\nhub,\n"
+        for content in first, first, first + b"valve,hub\n":
+            self.assertEqual(self.add(content, "--passwords", "passwords.csv").stdout, "")
+        file = self.node.directory / "passwords.csv"
+        self.assertEqual(file.stat().st_mode & 0o077, 0)
+        meter, hub, valve = (Account(**row) for row in csv.DictReader(file.read_text().splitlines()))
+        for each in meter, valve:
+            self.connect(each).publish("to/hub", b"1")
+        self.assertEqual(self.subscriber(hub, "from/#").read(2), [("from/meter", b"1"), ("from/valve", b"1")])
+        self.assertIn("exists with other settings", self.add(b"name,allow\nmeter,bob\n").stderr)
+
+    def test_a_bad_row_is_named_and_nothing_is_added(self):
+        for row, cause in [
+            (b"good,", "also on line 2"),
+            (b",bob", "name is empty"),
+            (b"8.6E+14,", "rounded"),
+            (b"a b,", "cannot name"),
+            (b"a,nobody", "cannot look up"),
+            (b"a,bob,eve", "more cells"),
+            (b'a,"bob', "not closed"),
+        ]:
+            done = self.add(b"name,allow\ngood,bob\n" + row, check=False)
+            self.assertRegex(done.stderr, f"line 3: .*{cause}")
+        self.assertNotIn("good", self.settings())
+
+    def test_the_alerts_and_the_dashboard_use_only_metrics_that_exist(self):
+        for file in "gateway-alerts.yml", "gateway-dashboard.json":
+            used = set(re.findall(r"signet_gateway_(\w+)", (AROUND / file).read_text()))
+            self.assertEqual(used - set(self.gateway.metrics()) - {"certificate_left_seconds"}, set())
+            self.assertGreater(len(used), 5)
+
+
+class Budget(unittest.TestCase):
+    def test_only_an_authorized_gateway_exceeds_the_limits_of_its_address(self):
+        node = self.enterContext(Node({"limits.verifications_loopback": 1, "limits.identities_loopback": 1}))
+        gateway = Gateway(node, [node.url])
+        self.addCleanup(gateway.shut_down)
+        key = node.signet("gateway", "key").stdout.strip()
+        gateway.command("member", "add-gateway", key, "--data", node.data)
+        self.assertEqual(gateway.command("member", "gateways", "--data", node.data), [{"key": key}])
+        (node.directory / "devices.csv").write_text("name\n" + "".join(f"d{n}\n" for n in range(100)))
+        accounts = [Account(**each) for each in gateway.talk("gateway", "add", "--csv", "devices.csv", "--allow", "d0")]
+
+        def publish_from_all():
+            gateway.restart()
+            devices = [Device(gateway.ports["mqtt"], each) for each in accounts]
+            for each in devices:
+                self.addCleanup(each.close)
+                each.start_publish("to/d0", b"1")
+            return devices
+
+        self.assertEqual([each.receive()["code"] for each in publish_from_all()], [0] * 100)
+        self.assertEqual(gateway.log_lines("add-gateway"), [])
+        self.assertLessEqual(gateway.threads(), 64)
+        gateway.command("member", "remove-gateway", key, "--data", node.data)
+        publish_from_all()
+        gateway.wait_for_log(f"signet member add-gateway {key}")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,68 @@
+"""A mosquitto bridge, MQTT.js and Paho carry numbered messages in both directions while the gateway is killed.
+
+With GATEWAY_KILLS=20, each carries 10,000 in each direction, and the bridge keeps its default delay before a reconnect.
+"""
+
+import concurrent.futures
+import os
+import shutil
+import unittest
+
+from gateway_fixture import GatewayTest, wait_for
+from stock_clients import Bridge, MqttJs, Paho
+
+KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), 500
+
+
+class Kills(GatewayTest):
+    def carry(self, client, numbers):
+        for each in numbers:
+            client.publish(each)
+        self.gateway.send(client.account.name, "--lines", input="".join(f"{each}\n" for each in numbers))
+
+    def has_arrived(self, count):
+        for each in self.gateway.inbox():
+            self.sent[each["author"]].append(int(each["text"]))
+        return all(len(set(each)) == count for each in (*self.sent.values(), *(each.received for each in self.clients)))
+
+    def check(self, *kinds):
+        self.clients = [kind(self.gateway, self.add_account(), qos) for kind in kinds for qos in (1, 2)]
+        self.sent = {each.account.permalink: [] for each in self.clients}
+        for each in self.clients:
+            self.addCleanup(each.close)
+        interrupted = 0
+        for kill in range(KILLS):
+            wait_for("all clients", lambda: self.gateway.metrics()["mqtt_connections"] == len(self.clients), 60)
+            numbers = range(kill * MESSAGES_PER_KILL, (kill + 1) * MESSAGES_PER_KILL)
+            # The kills follow the first progress in one direction and in the other, in turn.
+            metric = ("messages_sent_total", "messages_acknowledged_total")[kill % 2]
+            before = self.gateway.metrics()[metric]
+            with concurrent.futures.ThreadPoolExecutor(len(self.clients)) as pool:
+                work = [pool.submit(self.carry, each, numbers) for each in self.clients]
+                while self.gateway.metrics()[metric] == before and not all(each.done() for each in work):
+                    pass
+                self.gateway.kill()
+            interrupted += not self.has_arrived(numbers.stop)
+            self.gateway.start()
+            wait_for("all messages", lambda count=numbers.stop: self.has_arrived(count), 120)
+        expected = list(range(KILLS * MESSAGES_PER_KILL))
+        for each in self.clients:
+            for direction, got in ("sent", self.sent[each.account.permalink]), ("received", each.received):
+                name = f"{type(each).__name__}, QoS {each.qos}, {direction}"
+                print(f"{name}: {len(set(got))} messages, {len(got) - len(set(got))} duplicates")
+                # docs/gateway.md, "Duplicates", has these two cases.
+                may_repeat = each.qos == 1 or (type(each) is Paho and direction == "sent")
+                self.assertTrue(sorted(set(got) if may_repeat else got) == expected, name)
+        print(f"{interrupted} of {KILLS} kills have interrupted messages")
+
+    def test_mqtt_js_and_paho(self):
+        self.check(MqttJs, Paho)
+
+    @unittest.skipUnless(shutil.which("mosquitto"), "`tools/setup bench` installs mosquitto")
+    def test_a_mosquitto_bridge(self):
+        Bridge.settings = "" if "GATEWAY_KILLS" in os.environ else "restart_timeout 1\n"
+        self.check(Bridge)
+
+
+if __name__ == "__main__":
+    unittest.main()
