@@ -47,6 +47,16 @@ void mqtt_connection::answer(std::uint64_t ticket, const status& outcome) {
     end(reason_code_for(refusal->code), reason_of(*refusal));
 }
 
+/// MQTT 3.1.1 has no Receive Maximum. A mosquitto 2.0.11 bridge confirms QoS 2 messages beyond its limit, which is 20
+/// by default, and then does not pass them on.
+bool mqtt_connection::has_quota() const {
+  constexpr std::size_t assumed_receive_maximum = 10;
+  const auto* const next = session->queue.next();
+  const bool is_limited =
+      version != mqtt::protocol_version::v5 && next != nullptr && next->quality == mqtt::qos::exactly_once;
+  return session->queue.has_quota(is_limited ? assumed_receive_maximum : written_max_);
+}
+
 bool mqtt_connection::write_deliveries() {
   auto& queue = session->queue;
   if (queue.awaits_inbox() && !std::exchange(seeks_end_, true))
@@ -57,7 +67,7 @@ bool mqtt_connection::write_deliveries() {
     if (output.is_congested())
       return false;
     const auto* const next = queue.next();
-    if (next == nullptr || (next->quality != mqtt::qos::at_most_once && !queue.has_quota(written_max_)))
+    if (next == nullptr || (next->quality != mqtt::qos::at_most_once && !has_quota()))
       return true;
   }
 }

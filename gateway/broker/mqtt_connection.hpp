@@ -36,7 +36,7 @@ public:
   bool is_full() const override {
     return session->queue.size_bytes() > (256 << 10) && session->queue.next() != nullptr;
   }
-  bool is_ready() const override { return session->queue.has_quota(written_max_) && !output.is_congested(); }
+  bool is_ready() const override { return has_quota() && !output.is_congested(); }
   bool has_queued() const override { return session->queue.has_inbox_messages(); }
   std::vector<message_id> give_back() override;
   void on_end(const status& how) override;
@@ -51,6 +51,7 @@ public:
   bool sets_refusals_aside = false; ///< see refusals.hpp
 
 private:
+  bool has_quota() const;
   void write_next();
   bool is_delivered(const received& message) const;
 

@@ -78,7 +78,7 @@ void check_publish(const account_config& account, std::string_view topic) {
   if (topic.starts_with("from/") || topic == unreadable_topic)
     return must(!route, "a client cannot publish on the gateway's topics");
   const auto& settings = account.settings;
-  const bool may_ignore = std::ranges::any_of(settings.ignore, matches);
+  const bool may_ignore = std::ranges::any_of(settings.ignore, matches) || matches("$SYS/broker/connection/#");
   must(route.has_value() == (may_ignore || std::ranges::any_of(settings.send, matches, &topic_mapping::filter)),
        "a topic is accepted exactly if a rule matches it");
   if (!route)

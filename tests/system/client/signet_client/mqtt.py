@@ -216,7 +216,9 @@ class Connection:
             if found:
                 return found
             left = deadline - time.monotonic()
-            if not select.select([self.socket], [], [], max(0, left))[0]:
+            poller = select.poll()
+            poller.register(self.socket, select.POLLIN)
+            if not poller.poll(max(0, left) * 1000):
                 raise Timeout()
             try:
                 more = self.socket.recv(1 << 18)
