@@ -52,7 +52,8 @@ result<store_report> check_tables(const storage::environment& files, storage::en
 result<std::unique_ptr<storage::environment>> open_store_to_read(const std::filesystem::path& directory) {
   return open_store_files(tolerant_options(directory, true)).map_error([&](error problem) {
     if (problem.code == ec::not_found)
-      problem.context = "no gateway has run in " + directory.parent_path().string() + "; check --home";
+      problem.context = "no gateway has run in " + directory.parent_path().string() +
+                        " yet, so it has no store; start the gateway first, or check --home";
     return problem;
   });
 }

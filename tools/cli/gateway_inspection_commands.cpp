@@ -81,8 +81,11 @@ void print_refused(const std::string& account, const gateway::refused_publish& w
                   {"topic", packet.topic},
                   {"reason", what.reason},
                   {is_text ? "text" : "base64", payload}});
+  const auto shown = payload.size() <= 500
+                         ? harmless(payload)
+                         : "(" + std::to_string(packet.payload.size()) + " bytes; --json prints them)";
   std::cout << utc_text(value(what.time)) << "  " << account << "  " << harmless(packet.topic) << "\n  reason  "
-            << harmless(what.reason) << (is_text ? "\n  text    " : "\n  base64  ") << harmless(payload) << "\n";
+            << harmless(what.reason) << (is_text ? "\n  text    " : "\n  base64  ") << shown << "\n";
 }
 
 status list_refused(const inspection_flags& flags, const common_flags& common) {

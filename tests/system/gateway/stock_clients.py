@@ -53,6 +53,10 @@ class Bridge(Paho):
         self.broker.wait_until_listening(port)
         super().__init__(gateway, account, qos, port)
 
+    def publish(self, number):
+        """Paho can exceed its own in-flight limit, and mosquitto then discards QoS 2 messages before the bridge."""
+        self.client.publish("to/bob", str(number), self.qos).wait_for_publish(60)
+
     def close(self):
         super().close()
         self.broker.shut_down()
