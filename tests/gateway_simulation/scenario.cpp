@@ -82,6 +82,24 @@ void scenario::send_across_restore() {
   loop_.run_for(20s);
 }
 
+/// Fills the queue of a reader that answers nothing. No fault is in progress, so the other reader must not wait long.
+void scenario::send_past_stuck_reader() {
+  auto stuck = draw_settings(sink, "full-reader");
+  stuck.version = mqtt::protocol_version::v311;
+  stuck.quality = mqtt::qos::exactly_once;
+  add_reader(stuck, "from/+/large", true);
+  readers_.emplace_back(world_, draw_settings(sink, "quick-reader"), "from/+/large", 20ms).start();
+  loop_.run_for(60s);
+  send("to/sink/large", 70, 6'000);
+  for (int round = 0; round < 3; ++round) {
+    loop_.run_for(3s);
+    send("to/sink/large", 1);
+  }
+  loop_.run_for(15s);
+  if (const auto unfinished = find_unfinished())
+    require(false, *unfinished + " while another reader is stuck");
+}
+
 void scenario::restart(const std::function<void()>& meanwhile) {
   loop_.trace("the gateway is killed");
   world_.gateway.reset();
@@ -153,6 +171,8 @@ void scenario::run() {
   send("to/sink/reading", 1);
   send("to/hook/reading", 1);
   wait_until_finished();
+  if (loop_.one_in(10))
+    send_past_stuck_reader();
   check_outcomes();
 }
 

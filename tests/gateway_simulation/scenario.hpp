@@ -41,6 +41,7 @@ private:
   void send(const std::string& topic, std::size_t count, std::size_t padding = 0, std::uint32_t ttl_s = 0);
   void send_something();
   void send_across_restore();
+  void send_past_stuck_reader();
   void inject(fault what);
   void restart(const std::function<void()>& meanwhile = [] {});
   std::optional<std::string> find_unfinished() const;

@@ -165,8 +165,8 @@ accept("CONNECT with a long remaining length in 3.1.1", 4, "client", b"\x10\x8d\
 for level in (0, 3):
     refuse(f"MQTT level {level}", None, "client", connect(level), "unsupported_version", 0x84, answer=4, state="new")
 refuse("MQIsdp level 3", None, "client", connect(3, name=s("MQIsdp")), "unsupported_version", 0x84, answer=4, state="new")
-for level in (6, 0x84, 255):
-    refuse(f"MQTT level {level}", None, "client", connect(level), "unsupported_version", 0x84, answer=5, state="new")
+for level, form in ((6, 5), (0x84, 4), (255, 5)):  # 0x84 is a 3.1.1 bridge, which understands only that form
+    refuse(f"MQTT level {level}", None, "client", connect(level), "unsupported_version", 0x84, answer=form, state="new")
 refuse("another protocol", None, "client", connect(name=s("HTTP")), "unsupported_version", 0x84, state="new")
 refuse("MQIsdp level 5", None, "client", connect(name=s("MQIsdp")), "unsupported_version", 0x84, state="new")
 malformed("a CONNECT without a level", None, "client", pk(0x10, s("MQTT")), state="new")
