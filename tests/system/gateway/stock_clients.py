@@ -1,12 +1,14 @@
 """Stock clients with persistent sessions, which publish numbers to bob and collect what their account receives."""
 
 import pathlib
+import shutil
 import subprocess
 import threading
 
 import paho.mqtt.client as paho
 from gateway_fixture import Server, free_ports
 
+MOSQUITTO = shutil.which("mosquitto") or shutil.which("/usr/sbin/mosquitto")
 MQTT_JS = """
 const [, url, username, password, level] = process.argv
 const qos = Number(level)
@@ -49,7 +51,7 @@ class Bridge(Paho):
             f"topic to/# out {qos}\ntopic from/# in {qos}\n{self.settings}"
         )
         self.broker = Server(config.with_suffix(".log"))
-        self.broker.spawn(["mosquitto", "-c", config])
+        self.broker.spawn([MOSQUITTO, "-c", config])
         self.broker.wait_until_listening(port)
         super().__init__(gateway, account, qos, port)
 

@@ -5,11 +5,10 @@ With GATEWAY_KILLS=20, each carries 10,000 in each direction, and the bridge kee
 
 import concurrent.futures
 import os
-import shutil
 import unittest
 
 from gateway_fixture import GatewayTest, wait_for
-from stock_clients import Bridge, MqttJs, Paho
+from stock_clients import MOSQUITTO, Bridge, MqttJs, Paho
 
 KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), 500
 
@@ -58,7 +57,7 @@ class Kills(GatewayTest):
     def test_mqtt_js_and_paho(self):
         self.check(MqttJs, Paho)
 
-    @unittest.skipUnless(shutil.which("mosquitto"), "`tools/setup bench` installs mosquitto")
+    @unittest.skipUnless(MOSQUITTO, "`tools/setup ci` installs mosquitto")
     def test_a_mosquitto_bridge(self):
         Bridge.settings = "" if "GATEWAY_KILLS" in os.environ else "restart_timeout 1\n"
         self.check(Bridge)
