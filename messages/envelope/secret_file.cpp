@@ -76,9 +76,11 @@ result<secret_bytes> read_secret_file(const std::filesystem::path& file, std::si
     return fail(ec::configuration, "others may read the key file; run: chmod 600 " + file.string());
   if (about.st_uid != ::geteuid())
     return fail(ec::configuration, file.string() + " belongs to another user; use chown to give it to the user who runs this program");
-  secret_bytes content{bytes_max + 1};
+  // Locked memory is expensive, so it is sized for the file. Some virtual file systems report a size of 0.
+  const auto size_max = about.st_size > 0 ? std::min(bytes_max, static_cast<std::size_t>(about.st_size) + 1'024) : bytes_max;
+  secret_bytes content{size_max + 1};
   const auto size = read_some(in.get(), content.span());
-  if (size > bytes_max)
+  if (size > size_max)
     return fail(ec::malformed, file.string() + " is too long for a key file");
   return secret_bytes::copy_of(content.view().first(size));
 }
