@@ -73,6 +73,7 @@ public:
   bool offer(const mqtt::packet& packet) override { return enqueue(packet, false); }
   bool gather(const mqtt::packet& packet) override { return enqueue(packet, true); }
   void send_gathered(bool is_last) override;
+  bool is_closed() const override;
   std::size_t queued() const override { return queued_.load(std::memory_order_relaxed); }
   void done(std::size_t credit) override;
   void allow(link_state state, std::size_t packet_bytes_max) override;

@@ -19,6 +19,11 @@ constexpr std::size_t gathered_bytes_max = pulsing_frame_bytes;
 
 // --- any thread
 
+bool connection::is_closed() const {
+  const std::lock_guard lock{mutex_};
+  return closed_;
+}
+
 bool connection::enqueue(const mqtt::packet& packet, bool may_wait) {
   bool wake = false;
   {

@@ -34,6 +34,8 @@ public:
   /// Any thread. Starts to write what was gathered. With `is_last`, the caller expects no further packet soon, and its
   /// own thread may do the write, which never blocks.
   virtual void send_gathered(bool /* is_last */) {}
+  /// Any thread. Whether either side has closed the link.
+  virtual bool is_closed() const { return false; }
   /// Any thread. Bytes queued and not yet written.
   virtual std::size_t queued() const = 0;
   /// Any thread. Gives back the credit of packets that have been dealt with; reading stops without credit

@@ -92,7 +92,8 @@ private:
   void act(out::limit_output& what) { link_->limit_output(what.packet_bytes_max); }
   void act(out::send& what) {
     has_gathered_ = true;
-    if (!link_->gather(what.packet))
+    // A client that has left is not a slow consumer. Its link reports the end.
+    if (!link_->gather(what.packet) && !link_->is_closed())
       follows_ = in::output_refused{};
   }
   void act(out::give_credit& what) { link_->done(what.credit); }
