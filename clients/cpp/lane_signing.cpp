@@ -20,18 +20,24 @@ message_draft boxed(message_draft draft, const opened_box& what, const public_ke
   return draft;
 }
 
+/// The limits of a message also apply inside a box. make_message() words the error.
+status check_contents(const message_draft& draft, const lane_tail& tail) {
+  if (draft.body.size() <= body_bytes_max / 2 && is_clean_text(as_bytes(draft.type), type_bytes_max) &&
+      is_clean_text(as_bytes(draft.content_type), type_bytes_max))
+    return {};
+  return make_message(draft, next(tail.n), tail.link).map([](const built_message&) {});
+}
+
 /// In the clear if there are no readers. If `key` is empty, it receives the new key.
 result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft,
                                const public_key& signer, lane_tail& tail, std::optional<box_key>& key) {
   if (readers.empty())
     return make_message(draft, tail);
   const auto make_key = [&] { return make_box_key(readers).map([&](box_key made) { key = std::move(made); }); };
-  return make_message(draft, next(tail.n), tail.link)
-      .and_then([&](const built_message&) { return key ? status{} : make_key(); })
-      .and_then([&] {
-        const opened_box contents{*key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}};
-        return make_message(boxed(draft, contents, signer, tail), tail);
-      });
+  return check_contents(draft, tail).and_then([&] { return key ? status{} : make_key(); }).and_then([&] {
+    const opened_box contents{*key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}};
+    return make_message(boxed(draft, contents, signer, tail), tail);
+  });
 }
 
 } // namespace

@@ -6,7 +6,7 @@ namespace signet::gateway {
 namespace {
 
 constexpr std::size_t round_messages_max = 4 * batch_messages_max, round_bytes_max = 4 << 20;
-constexpr std::size_t round_recipients_max = 256, pipelined_messages_min = 32;
+constexpr std::size_t round_recipients_max = 256, recipient_messages_min = 16, pipelined_messages_min = 32;
 constexpr std::chrono::seconds sender_keep_alive_period{15}, sender_idle_max{600}, surplus_sender_idle_max{1},
     stall_tolerance{10};
 
@@ -134,9 +134,12 @@ void send_queue::start_round() {
   const auto count_max = std::clamp(pending_.size() / 2, 2 * pipelined_messages_min, round_messages_max);
   send_request request;
   std::set<permalink> recipients;
-  for (std::size_t size = 0; !queued_.empty() && request.messages.size() < count_max && size < round_bytes_max &&
-                             recipients.size() < round_recipients_max;
-       queued_.pop_front()) {
+  // Each recipient of a round costs as much as several messages, so a round with many recipients is larger.
+  const auto is_full = [&] {
+    return recipients.size() == round_recipients_max ||
+           request.messages.size() >= std::max(count_max, recipients.size() * recipient_messages_min);
+  };
+  for (std::size_t size = 0; !queued_.empty() && !is_full() && size < round_bytes_max; queued_.pop_front()) {
     size += queued_.front().message.body.size();
     recipients.insert(queued_.front().to);
     request.messages.push_back(std::move(queued_.front()));

@@ -5,13 +5,16 @@ namespace {
 
 using client_core::lane_file;
 
-bytes encode_messages(std::span<const lane_file::pending> messages) {
+std::size_t encoded_size(std::span<const lane_file::pending> messages) {
   constexpr std::size_t fixed_bytes = 56;
   std::size_t size = 0;
   for (const auto& each : messages)
     size += fixed_bytes + each.tag.size() + each.body.size();
-  bytes out;
-  out.reserve(size);
+  return size;
+}
+
+bytes encode_messages(std::span<const lane_file::pending> messages, bytes out = {}) {
+  out.reserve(out.size() + encoded_size(messages));
   for (const auto& each : messages) {
     append_u64(out, value(each.n));
     append_u64(out, value(each.index));
@@ -37,9 +40,8 @@ bytes encode_lane(const lane_file& lane) {
   bytes out;
   append_u64(out, value(lane.tail.n));
   append(out, lane.tail.link.view());
-  append_sized(out, encode_messages(lane.waiting));
-  append(out, encode_messages(lane.refused));
-  return out;
+  append_u32(out, static_cast<std::uint32_t>(encoded_size(lane.waiting)));
+  return encode_messages(lane.refused, encode_messages(lane.waiting, std::move(out)));
 }
 
 lane_file decode_lane(bytes_view raw) {
@@ -55,17 +57,6 @@ lane_file decode_lane(bytes_view raw) {
 lane_number last_accepted(const lane_file& lane) {
   const auto undecided = std::ranges::count_if(lane.waiting, [](const auto& each) { return !each.tag.empty(); });
   return lane_number{value(lane.tail.n) - static_cast<std::uint64_t>(undecided)};
-}
-
-/// Erases the rows that hold only messages before number `first`.
-void erase_taken_before(storage::write_txn& txn, bytes_view lane, std::uint64_t first) {
-  while (const auto oldest = txn.at_or_after(table::taken, lane)) {
-    if (!as_text(oldest->key).starts_with(as_text(lane)) ||
-        (!storage::is_damaged(oldest->value) && row_reader{oldest->key.subspan(lane.size())}.number() >= first))
-      return;
-    if (!txn.erase(table::taken, to_bytes(oldest->key))) // a damaged key has broken the order
-      return;
-  }
 }
 
 lane_address address_in(bytes_view key) {
@@ -183,14 +174,17 @@ result<lane_file> stored_lane::load() {
   const auto txn = store_.read();
   const auto row = find_row(txn, table::lanes, address_.key());
   auto out = row ? decode_lane(*row) : lane_file{};
-  scan_prefix(txn, table::taken, address_.key(),
-              [&](const storage::row& each) { decode_messages(each.value, out.taken); });
+  copy_rows_.clear();
+  scan_prefix(txn, table::taken, address_.key(), [&](const storage::row& each) {
+    decode_messages(each.value, out.taken);
+    copy_rows_.push_back(row_reader{each.key.last(sizeof(std::uint64_t))}.number());
+  });
   keep_consecutive_copies(out);
   last_taken_ = out.taken.empty() ? link{} : out.taken.back().link;
   return out;
 }
 
-status stored_lane::save(const lane_file& lane) {
+void stored_lane::update_copies(const lane_file& lane, std::vector<row_change>& changes) {
   // If the newest stored message is no longer among the accepted ones, all rows are replaced.
   const auto stored_end = std::find_if(lane.taken.rbegin(), lane.taken.rend(), [&](const lane_file::pending& each) {
                             return each.link == last_taken_;
@@ -200,25 +194,54 @@ status stored_lane::save(const lane_file& lane) {
       std::find_if(lane.taken.rbegin(), std::make_reverse_iterator(stored_end), expires_before_its_copy).base();
   const bool keeps_stored = stored_end != lane.taken.begin() && first_added == stored_end;
   const auto first_kept = keeps_stored ? value(lane.taken.front().n) : UINT64_MAX;
-  const auto last = lane.taken.empty() ? 0 : value(lane.taken.back().n);
   last_taken_ = lane.taken.empty() ? link{} : lane.taken.back().link;
+
+  const auto key_of = [&](std::uint64_t last) {
+    auto key = address_.key();
+    append_u64(key, last);
+    return key;
+  };
+  const auto kept_rows = std::ranges::lower_bound(copy_rows_, first_kept);
+  for (const auto last : std::span{copy_rows_.begin(), kept_rows})
+    changes.push_back({row_change::kind::erase, table::taken, key_of(last)});
+  copy_rows_.erase(copy_rows_.begin(), kept_rows);
+  if (first_added == lane.taken.end())
+    return;
+  copy_rows_.push_back(value(lane.taken.back().n));
+  changes.push_back({row_change::kind::put, table::taken, key_of(copy_rows_.back()),
+                     encode_messages({first_added, lane.taken.end()})});
+}
+
+void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_address& address) {
+  std::unique_lock lock{mutex};
+  const auto taken = std::exchange(rows, std::nullopt).value();
+  lock.unlock();
+  if (taken.head.empty())
+    txn.erase(table::lanes, address.key());
+  else
+    txn.put(table::lanes, address.key(), taken.head);
+  apply_changes(txn, taken.copies);
+  for (const auto& [name, what] : taken.keys)
+    put_key(txn, address.account, name, what);
+}
+
+status stored_lane::save(const lane_file& lane) {
   const bool is_unused = value(lane.tail.n) == 0 && lane.refused.empty();
   const bool must_wait =
       !is_flushed_by_caller && (!lane.waiting.empty() || !lane.refused.empty() || !accepted_.empty());
 
-  auto change = [address = address_, head = is_unused ? bytes{} : encode_lane(lane),
-                 added = encode_messages({first_added, lane.taken.end()}), accepted = std::exchange(accepted_, {}),
-                 first_kept, last](storage::write_txn& txn) {
-    auto key = address.key();
-    head.empty() ? void(txn.erase(table::lanes, key)) : txn.put(table::lanes, key, head);
-    erase_taken_before(txn, key, first_kept);
-    append_u64(key, last);
-    if (!added.empty())
-      txn.put(table::taken, key, added);
-    for (const auto& [name, what] : accepted)
-      put_key(txn, address.account, name, what);
-  };
-  must_wait ? store_.write_and_wait(std::move(change)) : store_.write(std::move(change));
+  std::unique_lock lock{unwritten_->mutex};
+  const bool is_submitted = unwritten_->rows.has_value();
+  auto& rows = is_submitted ? *unwritten_->rows : unwritten_->rows.emplace();
+  rows.head = is_unused ? bytes{} : encode_lane(lane);
+  update_copies(lane, rows.copies);
+  std::ranges::move(std::exchange(accepted_, {}), std::back_inserter(rows.keys));
+  lock.unlock();
+
+  if (!is_submitted)
+    store_.write([saves = unwritten_, address = address_](storage::write_txn& txn) { saves->write(txn, address); });
+  if (must_wait)
+    store_.flush();
   return {};
 }
 

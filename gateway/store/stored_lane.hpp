@@ -66,10 +66,26 @@ public:
   bool is_flushed_by_caller = false;
 
 private:
+  using accepted_keys = std::vector<std::pair<std::string, accepted_key>>;
+  struct changed_rows {
+    bytes head;
+    std::vector<row_change> copies;
+    accepted_keys keys;
+  };
+  /// Saves are merged until the store writes them, so that a commit writes the lane once.
+  struct unwritten_saves {
+    std::mutex mutex;
+    std::optional<changed_rows> rows;
+    void write(storage::write_txn& txn, const lane_address& address);
+  };
+  void update_copies(const client_core::lane_file& lane, std::vector<row_change>& changes);
+
   store& store_;
   const lane_address address_;
-  link last_taken_; // of the accepted messages in the store
-  std::vector<std::pair<std::string, accepted_key>> accepted_;
+  link last_taken_;                      // of the accepted messages in the store
+  std::vector<std::uint64_t> copy_rows_; // the last number in each row of `taken`, ascending
+  accepted_keys accepted_;
+  const std::shared_ptr<unwritten_saves> unwritten_ = std::make_shared<unwritten_saves>();
 };
 
 } // namespace signet::gateway
