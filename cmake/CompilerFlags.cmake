@@ -22,6 +22,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC 12 reports false positives of these three inside inlined library code at -O2.
   target_compile_options(signet_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict>)
+  # GCC 12 can merge loads of two members of a union, and then move the load across a store to one of them. With
+  # result<std::vector<T>>, this freed the text of an error twice. Such a move relies on type-based alias analysis.
+  target_compile_options(signet_flags INTERFACE -fno-strict-aliasing)
   # The libraries are position-independent but static, so nothing can replace their functions, and GCC may inline them.
   target_compile_options(signet_flags INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-fno-semantic-interposition>)
   if(PROJECT_IS_TOP_LEVEL)
