@@ -26,7 +26,7 @@ signet_merge_directories(signet_decisions session clock delivery fanout replica 
 signet_merge_directories(signet_decisions bots dispatch queries records scheduler)
 signet_merge_directories(signet_actors admin actors clock healing retention sealing supervision)
 signet_merge_directories(signet_actors bots bridge files hosting http listeners process queries requests sandbox security)
-signet_merge_directories(signet_actors session delivery fanout links replica sender)
+signet_merge_directories(signet_actors session delivery fanout links replica sender tracing)
 signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
 signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
   caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)

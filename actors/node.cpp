@@ -152,6 +152,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   if (!admin)
     return tl::make_unexpected(admin.error());
   at->admin = std::move(*admin);
+  if (!settings.admin_listen.empty())
+    at->links.set_listener(parse_endpoint(settings.admin_listen)->host, at->admin->port());
   at->root->attach_functor([at] {
     if (at->stopping)
       return;
@@ -186,6 +188,7 @@ std::string node::console() const {
   const auto host = parse_endpoint(state_->settings.admin_listen)->host;
   return "http://" + (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + std::to_string(state_->admin->port()) + "/";
 }
+std::string node::console_link() { return state_->links.make().value_or(admin::invocations::console_link{}).url; }
 bool node::joining() const { return state_->door.joining; }
 std::vector<node::hosted_bot> node::bots() const { return state_->hosted; }
 const cluster_id& node::cluster() const { return state_->cluster; }

@@ -30,6 +30,8 @@ public:
   std::vector<listening_at> listening() const;
   /// URL of the web console; empty: [admin] listen is not set.
   std::string console() const;
+  /// A new link that also shows invocations; empty if the console is not on loopback.
+  std::string console_link();
   /// Has no server id yet, or no leader since it has one: takes no clients.
   bool joining() const;
   struct hosted_bot {

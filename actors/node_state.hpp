@@ -3,6 +3,7 @@
 
 #include "actors/admin/admin_server.hpp"
 #include "actors/admin/backup_schedule.hpp"
+#include "actors/admin/console_links.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/reader_watch.hpp"
@@ -44,6 +45,7 @@ struct node::state {
   reader_watch readers;
   growth_watch growth;
   backup_schedule backups;
+  console_links links;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
@@ -80,9 +82,9 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings,         cluster,   *key,     store->store(), trusted,  *clock,  door, peers.get(),
-            disk_watch.get(), readers,   growth,   *live,          stopping, *system, root, services,
-            *files,           *restored, *queries, bot_runners,    backups,  *barrier};
+    return {settings,         cluster,   *key,     store->store(), trusted,  *clock,   door, peers.get(),
+            disk_watch.get(), readers,   growth,   *live,          stopping, *system,  root, services,
+            *files,           *restored, *queries, bot_runners,    backups,  *barrier, links};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

@@ -15,6 +15,7 @@
 #include "actors/session/registry.hpp"
 #include "actors/session/verifier.hpp"
 #include "actors/supervision/periodic.hpp"
+#include "actors/tracing/span_exporter.hpp"
 #include "storage/setup/logging.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -125,6 +126,12 @@ child_specs node::state::jobs() {
       return recorder->poll(running()) ? std::chrono::microseconds{24h} : pause;
     }));
   }
+  if (!settings.tracing_endpoint.empty()) {
+    const auto exporter = std::make_shared<span_exporter>(store->store(), settings.tracing_endpoint, stopping);
+    out.push_back(supervision::periodic("span-export", look_period, [this, exporter] {
+      return exporter->poll(query_replica(running()).leads_surely);
+    }));
+  }
   if (disk_watch)
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));
   return out;
@@ -148,6 +155,9 @@ bot_services node::state::services_of_bots() {
       return peers->say_in_background(aside::bots, frame, to);
     };
   shared.own_threads = true;
+  shared.exports_spans = !settings.tracing_endpoint.empty();
+  shared.keeps_error_messages = settings.bot_error_messages;
+  shared.send_progress = std::bind_front(&signal_board::send_progress, signals);
   shared.fail_stop = fail_stop;
   return shared;
 }

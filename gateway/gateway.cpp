@@ -126,6 +126,7 @@ void running_gateway::state::start_actors() {
     shared.names.refresh();
     accounts.scan();
     shared.disk->measure_space();
+    shared.node_jobs.run([this] { shared.lookups.close_idle(); });
     erase_expired_keys(*shared.disk, system_clock().wall());
     shared.disk->destroy_deleted_contents();
     return std::chrono::microseconds{1s};
@@ -163,9 +164,8 @@ status running_gateway::state::listen_for_http() {
     return metrics_text(
         shared, {mqtt->connections(), http->connections(), served ? std::optional{served->left_s()} : std::nullopt});
   };
-  http.emplace([with = route_services{shared, logins, [this] { return ready.check(); }, figures}](auto&&... request) {
-    answer_request(with, request...);
-  });
+  http.emplace([with = route_services{shared, accounts, logins, [this] { return ready.check(); }, figures}](
+                   auto&&... request) { answer_request(with, request...); });
   http->set_certificate(certificate.load());
   for (const auto& [scheme, address] : {std::pair{std::string{"http"}, settings.http}, {"https", settings.https}}) {
     if (address.empty())

@@ -1,9 +1,11 @@
 #include "actors/admin/actor_queries.hpp"
 
+#include "actors/admin/invocation_details.hpp"
 #include "actors/bots/hosting/bot_settings.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/requests/bot_query.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <future>
@@ -39,6 +41,7 @@ admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalin
                                     const permalink& after) {
   admin::bots::actor_page out;
   std::size_t seen = 0;
+  const bool has_states = storage::find_level(txn) >= storage::level_of_spans;
   storage::scan<storage::table::actors>(
       txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
         if (key.bot != bot)
@@ -49,6 +52,8 @@ admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalin
                                 .status = std::string{storage::name(row.status)},
                                 .turn = row.turn,
                                 .waiting = storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()});
+          if (has_states)
+            out.actors.back().state = signet::name(find_invocation_state(txn, {bot, key.user}));
         }
         if (++seen == actors_per_page)
           out.after = key.user.hex();
@@ -64,6 +69,7 @@ raw_json show_state(bytes_view data, bool is_json) {
 void show_actor(const storage::read_txn& txn, const permalink& bot, const permalink& actor, const std::string& table,
                 const std::string& after, admin::bots::conversation_state& into) {
   const auto party = read_party(txn, bot, actor);
+  into.current = describe_invocation(txn, {bot, actor});
   if (!party.actor.empty()) {
     into.actor = party.actor;
     into.waiting = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();

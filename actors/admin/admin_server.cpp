@@ -33,8 +33,8 @@ constexpr auto patience = std::chrono::seconds(5);
 constexpr auto answer_patience = std::chrono::seconds(30);
 /// Browsers send the cookies of everything else on localhost, too.
 constexpr std::size_t header_bytes_max = 16'384;
-/// Over TCP nobody needs one; a part of a bot's program comes through the socket.
-constexpr std::size_t body_bytes_max = 4'096, local_body_bytes_max = 1'048'576;
+/// Over TCP only the console sends one; a part of a bot's program comes through the socket.
+constexpr std::size_t body_bytes_max = 32'768, local_body_bytes_max = 1'048'576;
 constexpr std::size_t conversations_max = 64, slow_answers_max = 16;
 constexpr std::size_t path_bytes_max = sizeof(sockaddr_un::sun_path) - 1;
 
@@ -48,6 +48,14 @@ bool may_ask(const local::socket& socket) {
          (peer.uid == ::geteuid() || peer.uid == 0);
 }
 bool may_ask(const tcp::socket&) { return true; }
+
+bool is_on_this_machine(const local::socket&) { return true; }
+bool is_on_this_machine(const tcp::socket& socket) {
+  beast::error_code gone;
+  const auto from = socket.remote_endpoint(gone).address();
+  const bool is_mapped = from.is_v6() && from.to_v6().is_v4_mapped();
+  return !gone && (is_mapped ? asio::ip::make_address_v4(asio::ip::v4_mapped, from.to_v6()).is_loopback() : from.is_loopback());
+}
 
 using request_type = http::request<http::string_body>;
 using response_type = http::response<http::string_body>;
@@ -91,7 +99,7 @@ void restrain(response_type& out) {
   out.set(http::field::cache_control, "no-store");
 }
 
-void answer(const request_type& request, const std::vector<admin_route>& routes, window where, response_type& out) {
+void answer(const request_type& request, const std::vector<admin_route>& routes, window where, bool is_local, response_type& out) {
   const std::string target(request.target().data(), request.target().size());
   const auto host = request[http::field::host];
   const auto* route = find_route(routes, target, where);
@@ -106,7 +114,11 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
       out.body() = "only POST\n";
       return;
     }
-    if (request.count(http::field::origin) > 0) {  // a page, through somebody's tunnel to the socket
+    const bool only_reads = route->spec.exposure == route_exposure::with_link;
+    if (where == window::tcp && !(only_reads && is_local && route->admits(request[http::field::authorization].to_string())))
+      return refuse_command(out, http::status::forbidden,
+                            {ec::not_authorized, "this needs a link that has not expired; on the node's machine, run: signet console"});
+    if (!only_reads && request.count(http::field::origin) > 0) {  // a page, through somebody's tunnel to the socket
       out.result(http::status::forbidden);
       out.body() = "requests from browsers are read-only\n";
       return;
@@ -194,7 +206,7 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
 
   void make_response() {
     try {
-      answer(parser.get(), at.routes, at.where, response);
+      answer(parser.get(), at.routes, at.where, is_local, response);
     } catch (const std::exception& why) {
       // The actors that meet the same will stop the node; this window only says what it saw. Not to strangers: what is
       // thrown may name anything.
@@ -212,6 +224,7 @@ struct conversation : std::enable_shared_from_this<conversation<Protocol>> {
   }
 
   beast::basic_stream<Protocol> stream;
+  const bool is_local = is_on_this_machine(stream.socket());
   listener<Protocol>& at;
   beast::flat_buffer buffer{header_bytes_max + local_body_bytes_max};
   http::request_parser<http::string_body> parser;

@@ -22,6 +22,7 @@ enum class http_method { get, post };
 /// Who can reach a route.
 enum class route_exposure {
   socket_only,
+  with_link,    ///< also for a browser on this machine that has a link (console_links.hpp); such a route only reads
   local_names,  ///< also over TCP, if the Host header is an address or localhost; this prevents DNS rebinding
   any_name,     ///< also over TCP under any name, for load balancers and collectors
 };
@@ -45,6 +46,8 @@ struct admin_route {
   route_spec spec;
   /// From the body of the request, whose limits the server has checked, to the body of the answer.
   std::function<result<std::string>(const std::string&)> handler;
+  /// For route_exposure::with_link: whether this Authorization header is valid.
+  std::function<bool(std::string_view)> admits{};
 };
 
 /// Owns two threads for each window.

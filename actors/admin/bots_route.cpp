@@ -12,6 +12,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -91,6 +92,7 @@ public:
         .on(api::remove, [&](const auto&) { return remove(); })
         .on(api::move, &answering::move, this)
         .on(api::cancel, &answering::cancel, this)
+        .on(api::kill, &answering::kill, this)
         .on(api::query, [&](const auto& asked) { return run_operator_query(route_.queries, who_, asked); })
         .on(api::pause, &answering::order, this, kind::pause)
         .on(api::resume, &answering::order, this, kind::resume)
@@ -288,6 +290,18 @@ private:
     });
   }
 
+  result<api::applied> kill(const api::kill_request& asked) {
+    const auto user = id<permalink>(asked.user);
+    if (storage::find_level(txn_) < storage::level_of_spans)
+      return fail(ec::configuration, "this command needs cluster feature level 4; finish the rolling upgrade first");
+    if (const auto suspended = storage::read_open_work(txn_, who_, user).suspended;
+        suspended && suspended->steps == 0 && storage::read_conversation(txn_, who_, user).attempts == 0)
+      return fail(ec::configuration, "this program keeps its suspended handler in its state, as those of release 0.2.0 "
+                                     "do, so the handler cannot be killed; it ends at the deadline of its call");
+    return propose(bot_ordered_entry({who_, bot_order_given::kind::kill, asked.invocation, user}),
+                   "this invocation has ended");
+  }
+
   /// Deletes a part. The caller repeats it until there is no such bot.
   result<api::applied> remove() {
     return propose(bot_ordered_entry({who_, bot_order_given::kind::remove, 0, {}}), "the bot");
@@ -412,6 +426,9 @@ private:
                     "rolling upgrade first");
       if (!manifest.queries.empty() && storage::find_level(txn_) < storage::level_of_journals)
         return fail(ec::configuration, "queries need release 0.3.0 on every node; finish the rolling upgrade first");
+      if (!manifest.open_to_clients.empty() && storage::find_level(txn_) < storage::level_of_spans)
+        return fail(ec::configuration,
+                    "open_to_clients needs cluster feature level 4; finish the rolling upgrade first");
       if (manifest.network && !asked.allow_network)
         return fail(ec::configuration,
                     "this program requires network access; to grant it: signet bot deploy --allow-network");

@@ -15,6 +15,24 @@ constexpr console_file files[] = {
   {"/console.js", "text/javascript; charset=utf-8",
 #include "embedded/actors/admin/console/console.js.inc"
   },
+  {"/inspect", "text/html; charset=utf-8",
+#include "embedded/actors/admin/console/inspect.html.inc"
+  },
+  {"/inspect.css", "text/css; charset=utf-8",
+#include "embedded/actors/admin/console/inspect.css.inc"
+  },
+  {"/inspect.js", "text/javascript; charset=utf-8",
+#include "embedded/actors/admin/console/inspect.js.inc"
+  },
+  {"/inspect-api.js", "text/javascript; charset=utf-8",
+#include "embedded/actors/admin/console/inspect-api.js.inc"
+  },
+  {"/inspect-parts.js", "text/javascript; charset=utf-8",
+#include "embedded/actors/admin/console/inspect-parts.js.inc"
+  },
+  {"/inspect-views.js", "text/javascript; charset=utf-8",
+#include "embedded/actors/admin/console/inspect-views.js.inc"
+  },
   {"/icon.svg", "image/svg+xml",
 #include "embedded/actors/admin/console/icon.svg.inc"
   },

@@ -2,7 +2,9 @@
 
 #include "actors/admin/bots_route.hpp"
 #include "actors/admin/cluster_route.hpp"
+#include "actors/admin/console_links.hpp"
 #include "actors/admin/files_route.hpp"
+#include "actors/admin/invocations_route.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/retention_route.hpp"
@@ -42,6 +44,10 @@ result<std::string> handle_watchers(const running_node& at, const std::string& b
 
 result<std::string> handle_clock(const running_node& at, const std::string& body) {
   return admin::dispatcher{body}.on(admin::clock::accept, &node_clock::accept, at.clock).answer();
+}
+
+result<std::string> handle_console_link(const running_node& at, const std::string& body) {
+  return admin::dispatcher{body}.on(admin::invocations::make_console_link, &console_links::make, at.links).answer();
 }
 
 result<std::string> handle_settings(const running_node& at, const std::string& body) {
@@ -108,7 +114,7 @@ struct route_row {
   result<std::string> (*handler)(const running_node& at, const std::string& body);
 };
 
-/// A route that is reachable over TCP has no login, so its answer must not name members or show contents.
+/// A route that is reachable over TCP without a link must not name members or show contents.
 std::vector<route_row> route_table() {
   using enum http_method;
   using enum route_exposure;
@@ -125,6 +131,8 @@ std::vector<route_row> route_table() {
       {{post, admin::clock::path, socket_only, worker, json_type}, handle_clock},
       {{post, admin::cluster::path, socket_only, worker, json_type}, handle_cluster},
       {{post, admin::files::path, socket_only, worker, json_type}, unless_removed<handle_files>},
+      {{post, admin::invocations::path, with_link, worker, json_type}, unless_removed<handle_invocations>},
+      {{post, admin::invocations::make_console_link.path, socket_only, worker, json_type}, handle_console_link},
       {{post, admin::retention::path, socket_only, worker, json_type}, unless_removed<handle_retention>},
       {{post, admin::roster::path, socket_only, worker, json_type}, unless_removed<handle_roster>},
       {{post, admin::settings::path, socket_only, worker, json_type}, handle_settings},
@@ -149,7 +157,8 @@ result<std::string> handle_after_barrier(const route_row& row, const running_nod
 std::vector<admin_route> node_routes(const running_node& at) {
   std::vector<admin_route> out;
   for (const auto& row : route_table())
-    out.push_back({row.spec, std::bind_front(handle_after_barrier, row, at)});
+    out.push_back(
+        {row.spec, std::bind_front(handle_after_barrier, row, at), std::bind_front(&console_links::admits, &at.links)});
   return out;
 }
 

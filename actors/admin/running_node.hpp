@@ -14,6 +14,7 @@ namespace signet {
 class backup_schedule;
 class file_service_handle;
 class client_listeners;
+class console_links;
 class growth_watch;
 class live_settings;
 class node_clock;
@@ -50,6 +51,7 @@ struct running_node {
   const supervision::directory& bot_runners; ///< by the name of the bot
   const backup_schedule& backups;
   read_barrier& barrier;
+  console_links& links;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

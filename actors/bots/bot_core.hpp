@@ -46,6 +46,7 @@ private:
   void on(bot_presence&& event);
   void on(bot_tick&& event);
   void on(bot_host_outdated&&) {}  // only hosts for steps report it
+  void on(bot_step_progressed&&) {}
   /// All others are what a host says.
   void on(auto&& event) { hosts_.on(std::forward<decltype(event)>(event)); }
 

@@ -5,6 +5,7 @@
 #include "actors/files/bot_access.hpp"
 #include "actors/requests/answer_or_else.hpp"
 #include "actors/supervision/guard.hpp"
+#include "invocation_rules.hpp"
 #include "messages/admin/bot_runner.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
@@ -167,6 +168,8 @@ void bot_state::look_at(bot_event& event) {
     settings_.values.clear();
     settings_.grants = {};
     settings_.take(storage::read_settings(services_.store->read(), who_), &*settings_key_);
+    if (services_.keeps_error_messages)
+      settings_.values.emplace(bots::error_messages_setting, "true");
   }
   if (!leads_.surely)
     fetcher_.reset();
@@ -175,6 +178,9 @@ void bot_state::look_at(bot_event& event) {
     settings_.hide_parts_of_secrets(ended->result.trace);
     settings_.hide_secrets(ended->result.rule.outage);
   }
+  if (auto* ended = std::get_if<bot_turn_ended>(&event); ended && ended->result.journal)
+    for (auto& step : ended->result.journal->steps)
+      settings_.hide_secrets(step.name);
   if (auto* fetched = std::get_if<bot_fetched>(&event))
     hide_secrets_in(*fetched, settings_);
 }
@@ -286,6 +292,9 @@ void bot_state::carry_out(const start_bot_host& order) {
   if (order.runs_steps) {
     told.read_rows = nullptr;
     told.checkpoint = nullptr;
+    told.progress = [self = caf::actor_cast<bot_actor>(self_), host = order.host](std::uint64_t id, std::string text) {
+      send_events(self, {bot_step_progressed{host, id, std::move(text)}});
+    };
     told.outdated = [self = caf::actor_cast<bot_actor>(self_), host = order.host] { send_events(self, {bot_host_outdated{host}}); };
   }
   auto started = factory_->start(order.release, order.suspects, std::move(told));
@@ -341,7 +350,18 @@ void bot_state::carry_out(const fetch_for_bot& order) {
   }
   if (!fetcher_)
     fetcher_ = std::make_unique<http_fetcher>(name_, tell);
-  fetcher_->fetch(order, settings_.grants);
+  auto request = order;
+  if (!services_.exports_spans && order.trace.external.is_zero())  // nobody follows this trace
+    request.trace = {};
+  fetcher_->fetch(std::move(request), settings_.grants);
+}
+
+void bot_state::carry_out(const send_bot_progress& order) {
+  auto text = order.text;
+  settings_.hide_secrets(text);
+  const nlohmann::json progress{{"bot", who_.hex()}, {"reply_to", order.origin.hex()}, {"text", text}};
+  if (services_.send_progress)
+    services_.send_progress(order.to, as_bytes(progress.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n"));
 }
 
 /// The bot's own log hears of every attempt. The node's hears of the first and the last, ten times a second at most.
@@ -357,7 +377,7 @@ void bot_state::carry_out(const tell_of_bot& order) {
   if (const auto second = value(services_.clock->steady()) / 1'000; std::exchange(told_in_s_, second) != second)
     told_ = 0;
   const auto quoted = [](const std::string& text) { return nlohmann::json(text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace); };
-  if (++told_ <= 10 || (order.attempt == 0 && order.event != "message_deleted"))
+  if (++told_ <= 10 || (order.attempt == 0 && order.event != "message_deleted" && order.event != "request_refused"))
     spdlog::warn("bot_{} bot={} actor={} reason={} trace={}", order.event, name_, quoted(order.actor), quoted(order.sentence), quoted(order.trace));
 }
 

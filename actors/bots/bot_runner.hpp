@@ -108,6 +108,7 @@ private:
   void carry_out(const fetch_for_bot& order);
   void carry_out(const tell_of_bot& order);
   void carry_out(const wake_bot_at& order);
+  void carry_out(const send_bot_progress& order);
   host_listener listener(std::uint64_t host);
   bool read_rows_for_host(bots::turn_request& turn, const bots::rows_wanted& wanted) const;
 

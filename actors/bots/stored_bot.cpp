@@ -250,6 +250,8 @@ bots::message_sealed stored_bot::sealed(const storage::read_txn& txn, const seal
 cause_content stored_bot::content_of(const permalink& user, const bot_cause& cause, bool with_signature) {
   const auto txn = store_.read();
   cause_content out{.what = {}, .is_user_erased = storage::is_erased(txn, user)};
+  if (cause.letter != 0)
+    out.letter = storage::read_invocation_status(txn, {who_, user, cause.letter}).turn;
   switch (cause.what) {
     case bot_cause::kind::message: out.what = message(txn, cause.position, with_signature); break;
     case bot_cause::kind::timer: {
@@ -286,6 +288,9 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
       const auto mail = storage::get<storage::table::mail>(txn, {who_, cause.mail}).value_or(storage::mail_row{});
       auto content = decode_mail(mail.content);
       out.follows_retry = content.follows_retry;
+      out.trace = content.trace;
+      out.is_failure = content.is_failure;
+      out.callback = content.callback;
       out.what = arrived_mail(txn, {who_, cause.mail}, mail, std::move(content));
     }
   }

@@ -2,6 +2,7 @@
 // A request that the node makes for a bot, to an HTTP service or to the file service, and its answer.
 
 #include "actors/requests/request_progress.hpp"
+#include "messages/entries/turn_span.hpp"
 #include "signet/turn.hpp"
 
 namespace signet {
@@ -10,6 +11,7 @@ struct fetch_for_bot {
   std::uint64_t id = 0;
   bots::http_wanted wanted;
   std::optional<request_progress> progress{}; ///< of an earlier attempt
+  trace_context trace{};
 };
 
 struct bot_fetched {

@@ -35,6 +35,8 @@ request_handler handle_file_request;
 request_handler handle_object_request;
 request_handler handle_account_request;
 request_handler handle_query_request;
+request_handler handle_actor_request;
+request_handler handle_progress_request;
 
 inline constexpr request_topic request_topics[] = {
     {"signet/v1/readers", 2, flow_control::credit, handle_readers_request},
@@ -43,6 +45,8 @@ inline constexpr request_topic request_topics[] = {
     {"signet/v1/object", 2, flow_control::credit, handle_object_request},
     {"signet/v1/account", 3, flow_control::credit, handle_account_request},
     {"signet/v1/query", 3, flow_control::credit, handle_query_request},
+    {"signet/v1/actor", 4, flow_control::credit, handle_actor_request},
+    {"signet/v1/progress", 4, flow_control::credit, handle_progress_request},
 };
 
 } // namespace signet

@@ -21,6 +21,8 @@ public:
   void unsubscribe(subscription which);
 
   void send(const permalink& to, bytes_view payload);
+  /// The same for the topic `progress`. It needs feature level 4.
+  void send_progress(const permalink& to, bytes_view payload);
   /// permalink ‖ payload, for the sessions of this node.
   void pass_on(bytes_view signal);
 

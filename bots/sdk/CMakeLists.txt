@@ -16,7 +16,8 @@ signet_compile_schemas(schemas ${CMAKE_CURRENT_SOURCE_DIR}/signet/dialogue.capnp
 set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON)  # not our writing
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp waits.cpp wait_group.cpp requests.cpp query.cpp
-  effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp recorded_settings.cpp equal_values.cpp ${schemas})
+  effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp recorded_settings.cpp equal_values.cpp
+  clients.cpp diagnostics.cpp ${schemas})
 target_include_directories(signet_bot PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/schema/bots/sdk>)
 target_link_libraries(signet_bot PUBLIC signet_bot_turn
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)

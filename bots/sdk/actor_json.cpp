@@ -139,6 +139,8 @@ json mail_to_json(const actor_mail& mail) {
     out["due_ms"] = value(mail.due);
   if (!mail.reply_to.is_zero())
     out["reply_to"] = mail.reply_to.hex();
+  if (!mail.headers.empty())
+    out["headers"] = mail.headers;
   if (mail.cancels && mail.body.empty()) // it is sent; one that has arrived has a sentence
     out["kind"] = "cancel";
   else if (mail.cancels)
@@ -165,6 +167,8 @@ actor_mail mail_from_json(const json& value) {
   out.personal = fields.find_bool("personal").value_or(true);
   out.due = wall_ms{fields.find_number("due_ms").value_or(0)};
   out.reply_to = fields.find_id<link>("reply_to").value_or(link{});
+  if (out.kind != mail_kind::tell)
+    out.headers = texts_in(fields, "headers");
   out.cancels = kind_name == "cancel" || (out.kind == mail_kind::refusal && fields.find_bool("cancelled") == true);
   if (signet::value(out.due) != 0 && out.kind != mail_kind::tell)
     fields.refuse("due_ms", "is only for a tell");

@@ -206,7 +206,8 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
 bool is_in_step();
 /// Fails that step finally.
 void need_no_step();
-turn_result run_step(const step_function& step, const outside_world& outside, const std::stop_token& stop);
+turn_result run_step(const context::parts& turn, const step_function& step, const outside_world& outside,
+                     const progress_sink& progress, const std::stop_token& stop);
 std::unique_ptr<running_wait> start_group(context::parts& turn, wait_state& whole);
 std::unique_ptr<running_wait> start_tells(context::parts& turn, wait_state& whole);
 

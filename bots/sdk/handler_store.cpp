@@ -15,6 +15,7 @@ public:
 
   /// The number of turns that it has seen.
   std::size_t seen() const { return course_.past.size(); }
+  const context::parts& turn() const { return turn_; }
   bool can_resume() const { return dialogue_ && course_.waiting && !course_.awaited.empty(); }
 
   turn_result run_turn(const turn_request& request, const outside_world& outside, const row_source& more_rows,
@@ -91,15 +92,15 @@ turn_result handler_store::run(const program& of, const turn_request& request, c
 }
 
 handler_store::prepared_step handler_store::prepare_step(const program& of, const turn_request& request,
-                                                         const outside_world& outside) {
+                                                         const outside_world& outside, const progress_sink& progress) {
   turn_result instead;
   auto handler = take(of, request, instead);
   auto step = handler ? handler->find_step(request, instead) : nullptr;
   if (step)
     put(request, handler);
   // The function may refer to the variables of its handler, which therefore has to outlive it.
-  return [id = request.id, handler, step, outside, instead](const std::stop_token& stop) {
-    auto result = step ? run_step(*step, outside, stop) : instead;
+  return [id = request.id, handler, step, outside, progress, instead](const std::stop_token& stop) {
+    auto result = step ? run_step(handler->turn(), *step, outside, progress, stop) : instead;
     result.id = id;
     return result;
   };

@@ -16,7 +16,8 @@ public:
 
   using prepared_step = std::function<turn_result(const std::stop_token&)>;
   /// Replays the handler up to the step. Call it in the order of the requests; the result may then run on any thread.
-  prepared_step prepare_step(const program& of, const turn_request& request, const outside_world& outside);
+  prepared_step prepare_step(const program& of, const turn_request& request, const outside_world& outside,
+                             const progress_sink& progress = {});
 
 private:
   class kept_handler;

@@ -83,8 +83,8 @@ turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
 }
 
 bool is_rejection(std::string_view error) {
-  constexpr std::array rejections{erased_mail_error, deleted_message_error, deleted_journal_error, late_answer_error,
-                                  erased_caller_error};
+  constexpr std::array rejections{erased_mail_error, deleted_message_error, deleted_journal_error,
+                                  late_answer_error, erased_caller_error,   unawaited_callback_error};
   return std::ranges::count(rejections, error) > 0;
 }
 

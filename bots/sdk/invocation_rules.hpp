@@ -10,8 +10,16 @@ inline constexpr std::string_view erased_call_sentence = "The call was erased.";
 inline constexpr std::string_view late_answer_error =
     "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the "
     "result, then drop this letter";
+/// The names of the timers that stand for callbacks begin with this.
+inline constexpr std::string_view callback_timer = "signet:callback ";
+inline constexpr std::string_view unawaited_callback_error =
+    "a callback was used, but its handler ended without waiting for that signal; check the result, then drop this "
+    "letter";
 
 inline constexpr std::string_view aborted_error = "an operator cancelled this turn while it was failing";
+inline constexpr std::string_view killed_error = "an operator killed this invocation";
+/// With this setting, the trace of a failure begins with a line that holds the message of the exception.
+inline constexpr std::string_view error_messages_setting = "signet:error_messages", error_message_line = "message: ";
 
 /// The sentences for a wait that a cancellation interrupts, and for a call that is cancelled before it starts.
 inline constexpr std::string_view cancelled_sentence = "The invocation was cancelled.",

@@ -25,6 +25,8 @@ step_wanted step_from_json(const json& value) {
   out.timeout_ms = fields.find_number("timeout_ms", 1, step_timeout_ms_max).value_or(out.timeout_ms);
   out.attempts = static_cast<std::uint32_t>(fields.find_number("attempts", 0, UINT32_MAX).value_or(0));
   out.retry_ms = fields.find_number("retry_ms").value_or(0);
+  if (const auto* name = fields.find_text("name"))
+    out.name = *name;
   fields.end();
   return out;
 }
@@ -190,7 +192,8 @@ void write_journal_fields(json& into, const turn_result& result) {
     out["steps"].push_back({{"index", step.index},
                             {"timeout_ms", step.timeout_ms},
                             {"attempts", step.attempts},
-                            {"retry_ms", step.retry_ms}});
+                            {"retry_ms", step.retry_ms},
+                            {"name", step.name}});
   if (!result.journal->signals.empty())
     out["signals"] = result.journal->signals;
   if (!result.journal->senders.empty())

@@ -36,6 +36,8 @@ std::string to_text(const program_manifest& manifest) {
     out["wants_signatures"] = true;
   if (!manifest.queries.empty())
     out["queries"] = manifest.queries;
+  if (!manifest.open_to_clients.empty())
+    out["open_to_clients"] = manifest.open_to_clients;
   return out.dump(2);
 }
 
@@ -70,6 +72,13 @@ program_manifest read_manifest(std::string_view text) {
     if (!is_name(name.substr(slash + 1)) || (slash != std::string::npos && std::ranges::count(out.actors, name.substr(0, slash)) == 0))
       fields.refuse("queries", "has an entry that is not NAME or KIND/NAME, with 1 to 64 characters from a-z 0-9 - _ and a declared kind");
     out.queries.push_back(name);
+  });
+  each(fields.find("open_to_clients"), "open_to_clients", [&](const json& entry) {
+    const auto name = entry.is_string() ? entry.get<std::string>() : "";
+    const auto slash = name.find('/');
+    if (slash == std::string::npos || slash + 1 == name.size() || std::ranges::count(out.actors, name.substr(0, slash)) == 0)
+      fields.refuse("open_to_clients", "has an entry that is not KIND/TYPE or KIND/QUERY with a declared kind");
+    out.open_to_clients.push_back(name);
   });
   fields.end();
   return out;

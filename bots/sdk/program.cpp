@@ -103,6 +103,9 @@ kind_of_actors& program::actor_kind(std::string_view name) {
 }
 
 void kind_of_actors::open_to(std::string_view bot) { parts_->open_to.emplace_back(bot); }
+void kind_of_actors::open_to_clients(std::string_view type_or_query) {
+  parts_->whole->manifest.open_to_clients.push_back(parts_->manifest.name + "/" + std::string{type_or_query});
+}
 void program::timeout(milliseconds of_a_turn) {
   parts_->manifest.turn_timeout_ms = static_cast<std::uint32_t>(of_a_turn.count());
   check();

@@ -1,5 +1,5 @@
 // Runs the read-only handler of a query.
-#include "context_parts.hpp"
+#include "diagnostics.hpp"
 #include "equal_values.hpp"
 
 #include <algorithm>
@@ -28,6 +28,7 @@ void run_query_handler(context::parts& turn) {
   if (found == turn.declared.queries.end())
     throw error{(turn.request.actor.empty() ? "this bot" : "the kind " + turn.declared.manifest.name) +
                 " has no on_query for \"" + turn.request.query + "\""};
+  const print_scope prints{turn};
   context c{turn};
   try {
     found->second(c);
@@ -61,6 +62,7 @@ turn_result run_query(context::parts& turn) {
     out.read = std::move(turn.result.read);
   } catch (...) {
     out.error = describe_failure(std::current_exception());
+    out.trace = trace_of_failure(turn.request, std::current_exception());
   }
   return out;
 }

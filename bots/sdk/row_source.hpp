@@ -15,4 +15,7 @@ using checkpoint_sink = std::function<bool(const outside_call&)>;
 turn_result run_turn(const program& of, const turn_request& request, const outside_world& outside,
                      const row_source& more_rows, const checkpoint_sink& checkpoint = {});
 
+/// Sends the progress of a step to the node. It may be empty.
+using progress_sink = std::function<void(std::string_view)>;
+
 } // namespace signet::bots

@@ -1,12 +1,15 @@
 // One run of a program: which handler, and what counts of what it did.
 #include "context_parts.hpp"
+#include "diagnostics.hpp"
 #include "handler_store.hpp"
+#include "invocation_rules.hpp"
 #include "objects.hpp"
 #include "signet/dialogue.capnp.h"
 
 #include <algorithm>
 #include <cstdio>
 #include <cxxabi.h>
+#include <iostream>
 #include <set>
 
 namespace signet::bots {
@@ -34,6 +37,8 @@ void dispatch(const program::parts& program, const message_arrived& message, con
   call(own == program.messages.end() ? program.any_message : own->second, c);
 }
 void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
+  if (timer.name.starts_with(callback_timer)) // a callback has expired
+    return;
   const auto* hook = program.find_timer(timer.name);
   if (!hook) // set by another version of the bot: somebody must know that nobody acts on it
     throw error{"this bot has no on_timer for \"" + timer.name + "\""};
@@ -62,6 +67,13 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
     call(own->second, c);
   else if (!mail.type.empty())
     throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
+}
+
+void report_unhandled(const context::parts& parts) {
+  const auto* message = std::get_if<message_arrived>(&parts.request.cause);
+  if (message != nullptr && parts.course.past.empty() && !parts.declared.any_message &&
+      !parts.declared.messages.contains(message->type) && is_verbose(parts.request))
+    std::cerr << "warning: no handler takes a message of type '" + message->type + "', so it was skipped\n";
 }
 
 void resume(course& course, const dialogue& suspended) {
@@ -102,6 +114,12 @@ failure_rule rule_of(const context::parts& parts) {
 turn_result failure(context::parts& parts, std::string error) {
   auto result = failure(parts.request, std::move(error), std::move(parts.result.outside));
   result.rule = rule_of(parts);
+  return result;
+}
+
+turn_result failure_by(context::parts& parts, const std::exception_ptr& failed) {
+  auto result = failure(parts, describe_failure(failed));
+  result.trace = trace_of_failure(parts.course.now, failed);
   return result;
 }
 
@@ -234,6 +252,8 @@ void context::start(dialogue returned) {
 }
 
 std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue* suspended) {
+  const print_scope prints{parts};
+  report_unhandled(parts);
   has_discarded_dialogue = false;
   try {
     if (suspended != nullptr)
@@ -319,9 +339,9 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
       return keep_dead_letter_effects(parts, (failed && !parts.refused) || parts.outside_failed);
     }
     if (parts.outside_failed)
-      return failure(parts, describe_failure(parts.outside_failed));
+      return failure_by(parts, parts.outside_failed);
     if (failed && !parts.refused)
-      return failure(parts, describe_failure(failed));
+      return failure_by(parts, failed);
     parts.need_recorded_calls();
     if (parts.refused)
       keep_refusal_only(parts, c);

@@ -1,5 +1,7 @@
 #include "step_rules.hpp"
 
+#include "json_fields.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <set>
@@ -110,6 +112,20 @@ actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn) {
 
 actor_mail receipt_of_signal(const actor_mail& call) {
   return {.kind = mail_kind::answer, .bot = call.bot, .actor = call.actor, .call = call.call, .type = "text"};
+}
+
+std::string progress_line(std::uint64_t id, std::string_view text) {
+  return json{{"id", id}, {"progress", text}}.dump();
+}
+
+std::optional<std::string> read_progress(std::string_view line) try {
+  if (line.find("\"progress\"") == std::string_view::npos)
+    return std::nullopt;
+  const auto object = parse_object(line, 8 * progress_bytes_max);
+  const auto* text = json_fields{object, "result"}.find_text("progress");
+  return text != nullptr && text->size() <= progress_bytes_max ? std::optional{*text} : std::nullopt;
+} catch (const std::invalid_argument&) {
+  return std::nullopt;
 }
 
 } // namespace signet::bots

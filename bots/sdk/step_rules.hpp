@@ -42,4 +42,10 @@ actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn);
 /// The empty answer to a call that was taken as a signal.
 actor_mail receipt_of_signal(const actor_mail& call);
 
+/// A running step writes such lines before its result.
+inline constexpr std::size_t progress_bytes_max = 4'096;
+std::string progress_line(std::uint64_t id, std::string_view text);
+/// Nothing: it is another line.
+std::optional<std::string> read_progress(std::string_view line);
+
 } // namespace signet::bots

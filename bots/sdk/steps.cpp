@@ -1,5 +1,5 @@
 // Creates steps (c.run), and runs their functions.
-#include "context_parts.hpp"
+#include "diagnostics.hpp"
 #include "json_fields.hpp"
 #include "signet/witness.hpp"
 #include "step_rules.hpp"
@@ -12,6 +12,7 @@ constexpr const char* context_in_step_error =
 
 enum class step_state : std::uint8_t { none, running, has_used_context };
 thread_local step_state step_of_thread = step_state::none;
+thread_local const progress_sink* progress_of_thread = nullptr; ///< valid while a step runs
 
 actor_mail call_step(const step_function& step, const outside_world& outside, const std::stop_token& stop) {
   actor_mail out{.kind = mail_kind::answer, .actor = std::string{step_sender}, .type = "text"};
@@ -36,15 +37,19 @@ void need_no_step() {
   throw error{context_in_step_error};
 }
 
-turn_result run_step(const step_function& step, const outside_world& outside, const std::stop_token& stop) {
+turn_result run_step(const context::parts& turn, const step_function& step, const outside_world& outside,
+                     const progress_sink& progress, const std::stop_token& stop) {
   const unwitnessed allowed;
   turn_result out;
   out.rule.outage = step.name;
   step_of_thread = step_state::running;
+  progress_of_thread = &progress;
+  const print_scope prints{turn};
   try {
     out.mail.push_back(call_step(step, outside, stop));
   } catch (...) {
     out.error = describe_failure(std::current_exception());
+    out.trace = trace_of_failure(turn.course.now, std::current_exception());
   }
   if (std::exchange(step_of_thread, step_state::none) == step_state::has_used_context)
     out.error = context_in_step_error;
@@ -55,6 +60,15 @@ turn_result run_step(const step_function& step, const outside_world& outside, co
     return out;
   out.rule.attempts = 1;
   return out;
+}
+
+void context::progress(std::string_view text) const {
+  if (!is_in_step())
+    throw error{"c.progress works only in the function of a step; use c.run, or send a message"};
+  if (text.size() > progress_bytes_max || !is_utf8(text))
+    throw error{"c.progress takes a text of at most " + std::to_string(progress_bytes_max) + " bytes"};
+  if (*progress_of_thread)
+    (*progress_of_thread)(text);
 }
 
 void context::prepare_step(std::string_view name, const step_options& options,
@@ -68,7 +82,8 @@ void context::prepare_step(std::string_view name, const step_options& options,
   if (options.attempts == 0U || (options.retry_for && options.retry_for->count() < 1))
     throw error{"the attempts and the retry time of a step must be at least 1"};
   const step_wanted wanted{0, timeout_ms, options.attempts.value_or(0),
-                           static_cast<std::uint64_t>(options.retry_for.value_or(milliseconds{}).count())};
+                           static_cast<std::uint64_t>(options.retry_for.value_or(milliseconds{}).count()),
+                           std::string{name}};
   auto step = std::make_shared<step_function>(step_function{std::string{name}, wanted, std::move(work)});
   parts_.course.waits.push_back(
       {.what = wait_state::kind::step, .duration = milliseconds::max(), .step = std::move(step)});

@@ -272,6 +272,7 @@ bots::turn_request node::request_for(const conversation& where, const waiting& c
   out.contract = bots::contract_of_journals;
   out.actor = where.actor;
   out.config = bot.config;
+  out.config.emplace(bots::error_messages_setting, "true");
   out.config.emplace(bots::files_setting, attachments.directory());
   out.begun = where.begun.has_value();
   out.moved = plan.release.moved;
@@ -471,7 +472,8 @@ std::string node::trouble_of(const permalink& user, const permalink& id) {
   auto* bot = find_bot(id);
   for (auto letter = bot->letters.rbegin(); letter != bot->letters.rend(); ++letter)
     if (const bool is_own = letter->user == name_of(user); is_own || letter->user.find('/') != std::string::npos)
-      return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error;
+      return (is_own ? bot->name : letter->user) + " has failed " + std::to_string(letter->attempts) + " times: " + letter->error +
+             (letter->trace.empty() ? "" : "; " + letter->trace);
   for (const auto& [who, where] : bot->conversations)
     if (where.suspended && !where.suspended->attempts.empty() && !where.step_error.empty())
       return "in " + name_of(who) + ", " + where.step_error;

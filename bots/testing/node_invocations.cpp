@@ -128,6 +128,7 @@ std::uint64_t node::add_letter(bot_at_work& bot, conversation& where, const wait
   parts.stopped.release.moved = parts.stopped.release.moved || plan.release.moved;
   auto& letter = *std::ranges::find(bot.letters, number, &dead_letter::number);
   letter.error = result.error.value_or("");
+  letter.trace = result.trace;
   letter.attempts += attempts;
   return number;
 }

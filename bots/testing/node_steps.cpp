@@ -74,6 +74,7 @@ void node::run_step(conversation& where) {
   request.contract = bots::contract_of_journals;
   request.actor = where.actor;
   request.config = find_bot(where.bot)->config;
+  request.config.emplace(bots::error_messages_setting, "true");
   request.config.emplace(bots::files_setting, attachments.directory());
   request.step = attempt.step->wanted.index;
   if (fate_.choose(2, 15) != 0) {

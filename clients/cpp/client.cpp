@@ -270,7 +270,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.publishes_max_ = said->props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX);
-  for (const std::string topic : {"readers", "file", "query", "account"})
+  for (const std::string topic : {"readers", "file", "query", "account", "actor", "progress"})
     if (said->props.find_user("offers").value_or("").find(topic) != std::string_view::npos)
       me.json_topics_.insert("signet/v1/" + topic);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)

@@ -102,6 +102,9 @@ public:
   /// The same in two halves, for several at a time.
   result<std::uint64_t> post(const std::string& topic, nlohmann::json request, bytes_view data = {});
   result<json_answer> answer_to(std::uint64_t id);
+  /// Subscribes to the progress of steps if the node offers that. take_progress() gives the newest 1,000 that have arrived.
+  status follow_progress();
+  std::deque<nlohmann::json> take_progress() { return std::exchange(progress_, {}); }
 
   /// The time by which the cluster expires messages. It is this machine's time if that is about the same, or the node does not tell.
   result<wall_ms> cluster_time();
@@ -136,6 +139,7 @@ private:
   std::deque<mqtt::publish> arrived_;
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
   std::map<std::uint64_t, std::optional<json_answer>> posted_;
+  std::deque<nlohmann::json> progress_;
   std::set<std::string> json_topics_;        // topics that the node offers
   std::size_t unread_bytes_ = 0;       // of arrived_ and answers_
   std::set<std::string> topics_;       // subscribed to

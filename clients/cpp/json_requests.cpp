@@ -33,9 +33,21 @@ result<std::uint64_t> client::post(const std::string& topic, nlohmann::json requ
   return send(std::move(packet)).map([&] { return last_correlation_; });
 }
 
+status client::follow_progress() {
+  const std::string topic = "signet/v1/progress";
+  return !json_topics_.contains(topic) || topics_.contains(topic) ? status{} : subscribe({topic});
+}
+
 void client::keep_json_answer(bytes_view payload) {
   const auto line = as_text(payload).substr(0, as_text(payload).find('\n'));
   auto fields = parse_json(line);
+  if (fields.contains("reply_to") && !fields.contains("id")) {
+    constexpr std::size_t progress_max = 1'000;
+    progress_.push_back(std::move(fields));
+    if (progress_.size() > progress_max)
+      progress_.pop_front();
+    return;
+  }
   if (!fields.contains("id") || !fields["id"].is_number_unsigned())
     return;
   if (const auto found = posted_.find(fields["id"].get<std::uint64_t>()); found != posted_.end()) {

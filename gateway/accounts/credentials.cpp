@@ -39,6 +39,22 @@ bool is_password_of(const account_config& account, std::string_view password) {
   return are_equal_secrets(keyed_hash(account, "password", {password}), account.password_hash);
 }
 
+std::string set_new_hook_secret(const account_config& account, hook_settings& of) {
+  std::array<std::uint8_t, 20> drawn{};
+  system_random().fill(drawn);
+  auto secret = to_hex(drawn);
+  of.secret_hash = keyed_hash(account, "hook", {secret}).hex();
+  return secret;
+}
+
+const hook_settings* find_hook(const account_config& account, std::string_view secret) {
+  const auto hash = keyed_hash(account, "hook", {secret});
+  const auto found = std::ranges::find_if(account.settings.hooks, [&](const hook_settings& each) {
+    return are_equal_secrets(hash, digest::parse(each.secret_hash).value_or(digest{}));
+  });
+  return found == account.settings.hooks.end() ? nullptr : &*found;
+}
+
 void set_new_webhook_secret(account_settings& of) {
   of.webhook_secret = std::string{webhook_secret_prefix} + to_base64(random_id<digest>(system_random()).view());
 }

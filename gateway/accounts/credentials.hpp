@@ -15,6 +15,11 @@ account_settings make_account_settings();
 std::string set_new_password(account_settings& of);
 bool is_password_of(const account_config& account, std::string_view password);
 
+/// Stores the hash of a new secret, and returns the secret.
+std::string set_new_hook_secret(const account_config& account, hook_settings& of);
+/// Null: the account has no hook with this secret.
+const hook_settings* find_hook(const account_config& account, std::string_view secret);
+
 /// Stores a new secret in the format of Standard Webhooks.
 void set_new_webhook_secret(account_settings& of);
 std::optional<bytes> webhook_signing_key(const account_settings& of);

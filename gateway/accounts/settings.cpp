@@ -105,7 +105,7 @@ result<account_config_ptr> parse_account(const std::string& name, std::string_vi
   if (!parsed.is_object())
     return fail(ec::configuration, "the file is not a valid JSON object; look for a missing or extra comma or quote");
   nlohmann::json known;
-  write_json(known, account_settings{});
+  write_json(known, account_settings{.hooks = {{hook_settings{}}}, .callbacks = false});
   if (parsed.value("format", known["format"]) != known["format"])
     return fail(ec::wrong_format, "the account " + name + " was written by a newer release; use that release");
   for (const auto& [key, setting] : parsed.items())

@@ -19,6 +19,13 @@ struct topic_mapping {
   SIGNET_JSON_FIELDS(filter, peer)
 };
 
+/// A URL that takes requests without a password. `bot` is a permalink, and `actor` is KIND/KEY as people type it.
+struct hook_settings {
+  std::string name{}, secret_hash{}, bot{}, actor{}, type{};
+  std::vector<std::string> headers{}; ///< in lower case
+  SIGNET_JSON_FIELDS(name, secret_hash, bot, actor, type, headers)
+};
+
 /// A peer is a permalink, or a key of `names`.
 struct account_settings {
   std::uint32_t format = 1;
@@ -34,8 +41,11 @@ struct account_settings {
   std::uint32_t max_delivery_bytes = 0; ///< of an MQTT packet; 0: no limit of its own
   std::string webhook_url{}, webhook_secret{};
   std::vector<std::string> webhook_addresses{};
+  // Release 0.3.0 refuses a file that has these.
+  omitted_if_empty<hook_settings> hooks{};
+  std::optional<bool> callbacks{};
   SIGNET_JSON_FIELDS(format, id, permalink, secret, password_hash, names, allow, send, receive, ignore, privacy,
-                     at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses)
+                     at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses, hooks, callbacks)
 };
 
 struct account_config {

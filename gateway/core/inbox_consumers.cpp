@@ -45,6 +45,16 @@ void inbox_consumers::give_to_all(const std::vector<received_ptr>& messages) {
     give(each, messages);
 }
 
+bool inbox_consumers::wants_progress() const {
+  return std::ranges::any_of(members_, [](const auto& each) { return each.first->wants_progress(); });
+}
+
+void inbox_consumers::give_progress(const std::vector<std::string>& events) {
+  for (auto& [consumer, state] : members_)
+    if (consumer->wants_progress())
+      state.consumer->take_progress(events);
+}
+
 void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
   if (const auto found = members_.find(of); found != members_.end())
     found->second.given.erase(id);

@@ -24,6 +24,9 @@ public:
   virtual std::vector<message_id> give_back() { return {}; }
   /// The answer to find_end().
   virtual void on_end(const status&) {}
+  virtual bool wants_progress() const { return false; }
+  /// Unlike the other functions, it must not call the window.
+  virtual void take_progress(const std::vector<std::string>&) {}
 };
 using consumer_ptr = std::shared_ptr<inbox_consumer>;
 
@@ -43,6 +46,8 @@ public:
   /// A consumer gets the matching messages that it has not had.
   void give(const inbox_consumer* to, const std::vector<received_ptr>& messages);
   void give_to_all(const std::vector<received_ptr>& messages);
+  bool wants_progress() const;
+  void give_progress(const std::vector<std::string>& events);
   /// The message may be given again.
   void forget(const inbox_consumer* of, const message_id& id);
   void forget(const message_id& id);

@@ -10,7 +10,7 @@ namespace signet::gateway {
 /// has been reached.
 class inbox_feed final : public inbox_consumer {
 public:
-  explicit inbox_feed(std::size_t capacity) : capacity_{capacity} {}
+  explicit inbox_feed(std::size_t capacity, bool is_stream = false) : capacity_{capacity}, is_stream_{is_stream} {}
 
   bool matches(const received&) const override { return true; }
   void take(std::vector<received_ptr> messages) override {
@@ -38,6 +38,22 @@ public:
   void on_end(const status& how) override {
     lists.put(how.map([] { return std::vector<received_ptr>{}; }));
   }
+  bool wants_progress() const override { return is_stream_; }
+  /// A slow reader misses some.
+  void take_progress(const std::vector<std::string>& events) override {
+    constexpr std::size_t bytes_max = 256 << 10;
+    const std::lock_guard lock{progress_mutex_};
+    if (progress_.empty())
+      on_end({}); // wakes the request
+    for (const auto& each : events)
+      if (progress_.size() < bytes_max)
+        progress_ += "event: progress\ndata: " + each + "\n\n";
+  }
+  /// In the request. As server-sent events.
+  std::string read_progress() {
+    const std::lock_guard lock{progress_mutex_};
+    return std::exchange(progress_, {});
+  }
   /// In the actor, once the request has taken these messages.
   void release(const std::vector<received_ptr>& messages) {
     count_ -= messages.size();
@@ -49,6 +65,9 @@ public:
 
 private:
   const std::size_t capacity_;
+  const bool is_stream_;
+  std::mutex progress_mutex_;
+  std::string progress_;
   std::size_t count_ = 0, size_bytes_ = 0;
 };
 using feed_ptr = std::shared_ptr<inbox_feed>;

@@ -22,6 +22,7 @@ inbox_window::inbox_window(account_context& context)
 
 void inbox_window::add_from_start(const consumer_ptr& consumer) {
   add(consumer);
+  is_idle_ = is_idle_ && !consumer->wants_progress(); // the next step subscribes to it
   settle_acknowledged();
   if (context_.now() > cache_expires_)
     drop_cache();
@@ -154,6 +155,7 @@ void inbox_window::start_step(bool wants) {
   read_request request{saving_, std::exchange(must_rewind_, false)};
   request.discards_waiting = wants && has_paused_too_long();
   request.wants_messages = wants;
+  request.wants_progress = consumers_.wants_progress();
   if (request.discards_waiting)
     pause_ = {};
   request.finds_end = wants && (consumers_.seeks_end() || !sought_.empty() || is_cursor_behind_);
@@ -171,6 +173,8 @@ void inbox_window::finish_step(read_result done) {
   is_cursor_behind_ = done.is_cursor_behind;
   next_keep_alive_ = context_.now() + receiver_keep_alive_period;
   finish_saving(done.acknowledged);
+  if (!done.progress.empty())
+    consumers_.give_progress(done.progress);
   take_messages(std::move(done.messages));
   if (!done.read || (done.is_at_end && !must_rewind_))
     report_end(done.read);

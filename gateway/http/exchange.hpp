@@ -71,10 +71,16 @@ auto run_file_job(services& shared, Work work) {
   return done.take();
 }
 
-// The routes under /v1. They answer the request, or return the error with which it must be answered.
+// The routes of an account, which get the last segment of the path. They answer the request, or return the error with
+// which it must be answered.
 status send_message(const exchange& at, const std::string& recipient);
 status read_inbox(const exchange& at, const std::string&);
 status acknowledge_messages(const exchange& at, const std::string& ids);
 status download_file(const exchange& at, const std::string& token);
+status send_to_actor(const exchange& at, const std::string&);
+status query_actor(const exchange& at, const std::string& name);
+/// The secret must belong to a hook of the account.
+status take_hook(const exchange& at, const std::string& secret);
+status take_callback(const exchange& at, const std::string& token);
 
 } // namespace signet::gateway

@@ -51,7 +51,7 @@ void stream_inbox(const exchange& at, const feed_ptr& feed) {
   const auto is_wanted = [&] { return at.is_wanted(); };
   for (std::string events = "retry: 1000\n\n"; is_wanted() && at.connection.write_body(as_bytes(events));) {
     const auto messages = feed->lists.take(in(comment_period), is_wanted);
-    events = messages ? "" : ":\n\n";
+    events = messages ? feed->read_progress() : ":\n\n";
     if (!messages)
       continue;
     for (const auto& each : messages->value())
@@ -70,7 +70,7 @@ status read_inbox(const exchange& at, const std::string&) {
   const auto limit = at.request.number("limit", limit_max, usual_limit);
   if (!limit || *limit == 0)
     return fail(ec::configuration, "the parameter limit must be a whole number from 1 to 1000");
-  const auto feed = std::make_shared<inbox_feed>(*limit);
+  const auto feed = std::make_shared<inbox_feed>(*limit, streams);
   const posted_at_exit leave{at, input::feed_closed{feed}};
   if (!streams)
     return poll_inbox(at, feed, *limit);

@@ -1,5 +1,6 @@
 #include "gateway/http/routes.hpp"
 
+#include "gateway/accounts/credentials.hpp"
 #include "gateway/http/exchange.hpp"
 
 namespace signet::gateway {
@@ -9,16 +10,20 @@ constexpr std::string_view openapi_text =
 #include "embedded/gateway/http/openapi.json.inc"
     ;
 
-/// /v1/COLLECTION or /v1/COLLECTION/ARGUMENT
+using route_handler = status (*)(const exchange&, const std::string& last_segment);
+
+/// /v1/COLLECTION, followed by the arguments.
 struct account_route {
   std::string_view method, collection;
-  bool has_argument;
-  status (*answer)(const exchange&, const std::string& argument);
+  std::size_t arguments;
+  route_handler answer;
 };
-constexpr std::array<account_route, 4> account_routes{{{"POST", "messages", true, send_message},
-                                                       {"GET", "inbox", false, read_inbox},
-                                                       {"DELETE", "inbox", true, acknowledge_messages},
-                                                       {"GET", "files", true, download_file}}};
+constexpr std::array<account_route, 6> account_routes{{{"POST", "messages", 1, send_message},
+                                                       {"GET", "inbox", 0, read_inbox},
+                                                       {"DELETE", "inbox", 1, acknowledge_messages},
+                                                       {"GET", "files", 1, download_file},
+                                                       {"POST", "actors", 3, send_to_actor},
+                                                       {"GET", "queries", 4, query_actor}}};
 
 /// Answers with 405 otherwise.
 bool has_method(http_connection& connection, const http_request& request, std::string_view method) {
@@ -69,7 +74,7 @@ std::optional<login> log_in(const route_services& with, http_connection& connect
   return std::nullopt;
 }
 
-status answer_for_account(const account_route& route, const exchange& at) {
+status run_within_limits(route_handler answer, const exchange& at) {
   constexpr std::size_t requests_max = 512;
   auto& requests = at.user.handle->http_requests;
   const std::unique_ptr<std::atomic<std::size_t>, void (*)(std::atomic<std::size_t>*)> counted{
@@ -78,18 +83,54 @@ status answer_for_account(const account_route& route, const exchange& at) {
     return fail(ec::overloaded, "an account may have 512 requests in progress; wait for some of them");
   if (at.shared.is_stopping)
     return fail(ec::unavailable, "the gateway is stopping; try again later");
-  return route.answer(at, at.request.path.back());
+  return answer(at, at.request.path.back());
+}
+
+void answer_for_account(route_handler answer, const exchange& at) {
+  const auto answered = run_within_limits(answer, at);
+  if (answered)
+    return;
+  if (at.request.method == "POST" && answered.error().code != ec::unknown_outcome)
+    ++at.shared.counts.messages_refused;
+  if (answer == take_hook) // its sender is a provider, who tells the operator nothing
+    log_warning("hook_refused", log_field("account", at.user.config->name),
+                log_field("reason", reason_of(answered.error())));
+  at.connection.respond_with_problem(answered.error());
+}
+
+/// For hooks and callbacks, whose URL is the credential. Returns false if there is no such route.
+bool answer_secret_url(const route_services& with, http_connection& connection, const http_request& request,
+                       const http_server::client& from) {
+  const auto& path = request.path;
+  const bool is_hook = path.size() == 3 && path[0] == "hooks";
+  if (!is_hook && (path.size() != 4 || path[0] != "callbacks"))
+    return false;
+  if ((is_hook || (request.method != "GET" && request.method != "HEAD")) && !has_method(connection, request, "POST"))
+    return true;
+  login user{with.accounts.find(path[1]), nullptr};
+  user.config = user.handle ? user.handle->config() : nullptr;
+  if (!user.config ||
+      (is_hook ? find_hook(*user.config, path[2]) == nullptr : user.config->settings.callbacks != true)) {
+    connection.respond_with_problem(
+        {ec::not_found, is_hook ? "there is no such hook; signet gateway hook makes a new URL"
+                                : "there is no such account with callbacks; see signet gateway set --callbacks"});
+    return true;
+  }
+  if (is_hook)
+    from.on_login();
+  answer_for_account(is_hook ? take_hook : take_callback, {connection, request, user, with.shared});
+  return true;
 }
 
 } // namespace
 
 void answer_request(const route_services& with, http_connection& connection, const http_request& request,
                     const http_server::client& from) {
-  if (answer_without_login(with, connection, request))
+  if (answer_without_login(with, connection, request) || answer_secret_url(with, connection, request, from))
     return;
   const auto& path = request.path;
   const auto* route = std::ranges::find_if(account_routes, [&](const account_route& each) {
-    return path.size() == (each.has_argument ? 3U : 2U) && path[0] == "v1" && path[1] == each.collection;
+    return path.size() == 2 + each.arguments && path[0] == "v1" && path[1] == each.collection;
   });
   if (route == account_routes.end())
     return connection.respond_with_problem(
@@ -99,12 +140,7 @@ void answer_request(const route_services& with, http_connection& connection, con
   if (!user)
     return;
   from.on_login();
-  const auto answered = answer_for_account(*route, {connection, request, *user, with.shared});
-  if (answered)
-    return;
-  if (route->answer == send_message && answered.error().code != ec::unknown_outcome)
-    ++with.shared.counts.messages_refused;
-  connection.respond_with_problem(answered.error());
+  answer_for_account(route->answer, {connection, request, *user, with.shared});
 }
 
 } // namespace signet::gateway

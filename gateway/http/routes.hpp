@@ -8,6 +8,7 @@ namespace signet::gateway {
 
 struct route_services {
   services& shared;
+  account_directory& accounts;
   login_checker& logins;
   std::function<status()> check_ready;
   std::function<std::string()> metrics_text;

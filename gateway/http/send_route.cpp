@@ -1,6 +1,7 @@
 // POST /v1/messages/{recipient}
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/http/request_body.hpp"
+#include "gateway/http/sending.hpp"
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
@@ -59,62 +60,8 @@ std::optional<deduplication_key> key_for(const account_config& account, const po
                                      body.is_file() ? request.file_name : "", as_text(body.hash().view())}));
 }
 
-result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& pending) {
-  const auto may_come = [&] {
-    return at.has_actor() && at.user.handle->config() && !at.shared.stopped.stop_requested();
-  };
-  auto sent = pending->outcome.take(in(cluster_timeout), may_come);
-  if (!sent) {
-    at.post(input::send_withdrawn{pending});
-    sent = pending->outcome.take(in(std::chrono::seconds{1}), may_come);
-  }
-  if (!sent)
-    return fail(ec::unknown_outcome,
-                "the cluster has not confirmed the message, which may still arrive; repeat the request "
-                "with the same Idempotency-Key to learn its outcome" +
-                    pending->stall_cause.poll().value_or(""));
-  if (sent->refusal)
-    return tl::make_unexpected(*sent->refusal);
-  return std::move(*sent);
-}
-
 bool has_known_key(const exchange& at, const post_request& request) {
-  if (!request.key)
-    return false;
-  const auto answer = std::make_shared<handoff<bool>>();
-  at.post(input::key_queried{idempotency_key(*at.user.config, *request.key, {}).name, answer});
-  return answer->take(in(cluster_timeout), [&] { return at.is_wanted(); }).value_or(false);
-}
-
-/// A repeat of the request gets the same reply, although it is acknowledged.
-void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
-  at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
-    put_reply(txn, at.user.config->id, key.name,
-              {id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json});
-  });
-}
-
-void answer_accepted(const exchange& at, const post_request& request, const std::optional<deduplication_key>& key,
-                     pending_send& pending, send_outcome sent) {
-  const bool waits = request.wait.count() > 0;
-  const auto reply =
-      waits && sent.reply.empty() ? pending.reply.take(in(request.wait), [&] { return at.is_wanted(); }) : std::nullopt;
-  if (reply)
-    sent.reply = message_json(*at.user.config, **reply);
-  if (reply && key)
-    keep_reply(at, *key, **reply, sent.reply);
-  nlohmann::json body{{"id", sent.link.hex()}, {"recipient", request.message.to.hex()}, {"private", sent.is_private}};
-  if (waits && !sent.reply.empty())
-    write_json(body["reply"], raw_json{sent.reply});
-  else if (waits)
-    body["detail"] = "no reply has come in time; a later one stays in the inbox, as does a message whose reply_to does "
-                     "not name this one";
-  auto headers = json_headers;
-  if (sent.is_repeat)
-    headers.emplace_back("Idempotent-Replayed", "true");
-  const bool is_wanted = at.is_wanted();
-  if (at.connection.respond(waits && sent.reply.empty() ? 202 : 200, headers, body.dump() + "\n") && reply && is_wanted)
-    at.post(input::reply_delivered{(*reply)->id});
+  return request.key && is_key_known(at, idempotency_key(*at.user.config, *request.key, {}).name);
 }
 
 } // namespace
@@ -143,8 +90,8 @@ status send_message(const exchange& at, const std::string& recipient) {
       return completed;
     at.post(input::send_submitted{pending, request->message, key});
   }
-  return await_outcome(at, pending).map([&](send_outcome sent) {
-    answer_accepted(at, *request, key, *pending, std::move(sent));
+  return await_answer(at, pending, key, request->wait).map([&](const send_answer& answer) {
+    respond_with_reply(at, answer, [&] { return respond_accepted(at, request->message.to, answer); });
   });
 }
 

@@ -10,6 +10,11 @@ struct inbox_extent {
   SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read)
 };
 
+struct step_progress {
+  std::string from{}, bot{}, reply_to{}, text{};
+  SIGNET_JSON_FIELDS(from, bot, reply_to, text)
+};
+
 } // namespace
 
 status message_receiver::open(const account_config& account) {
@@ -29,6 +34,7 @@ read_result message_receiver::run(const account_config& account, const read_requ
   auto out = acknowledge_and_read(account, request);
   if (out.read && inbox_->is_cursor_confirmed() && (out.is_at_end || inbox_->is_cursor_held()))
     is_cursor_behind_ = false;
+  out.progress = take_progress(account);
   out.is_cursor_behind = is_cursor_behind_;
   // Only busy accounts keep their keys loaded.
   if (inbox_ && client_core::in({}) > busy_until_)
@@ -63,8 +69,21 @@ read_result message_receiver::acknowledge_and_read(const account_config& account
       return out;
     }
   }
+  if (auto* node = connection_->nodes.current(); request.wants_progress && node != nullptr && !node->follow_progress())
+    connection_->nodes.drop();
   if (!inbox_->needs_receive())
     out.socket = connection_->nodes.current()->socket();
+  return out;
+}
+
+std::vector<std::string> message_receiver::take_progress(const account_config& account) {
+  std::vector<std::string> out;
+  if (auto* node = connection_ ? connection_->nodes.current() : nullptr)
+    for (const auto& each : node->take_progress()) {
+      auto progress = read_json<step_progress>(each);
+      progress.from = names_.name_of(account, permalink::parse(progress.bot).value_or(permalink{}));
+      out.push_back(to_json_text(progress));
+    }
   return out;
 }
 

@@ -14,6 +14,7 @@ struct read_request {
   bool discards_waiting = false; ///< deliveries that wait in the connection are read from the cluster again
   bool wants_messages = false;
   bool finds_end = false; ///< waits until a message has come, or the node has shown that there is none
+  bool wants_progress = false;
 };
 
 struct read_result {
@@ -21,8 +22,9 @@ struct read_result {
   status read;
   std::vector<received_ptr> messages;
   bool is_at_end = false;
-  bool is_cursor_behind = false; ///< the cluster lacks saved acknowledgements, and gets them only by reading
-  int socket = -1;               ///< becomes readable when there is more to read; -1: there may be more already
+  bool is_cursor_behind = false;       ///< the cluster lacks saved acknowledgements, and gets them only by reading
+  int socket = -1;                     ///< becomes readable when there is more to read; -1: there may be more already
+  std::vector<std::string> progress{}; ///< of steps, as JSON
 };
 
 /// Its functions block. One thread at a time.
@@ -34,6 +36,7 @@ public:
 private:
   read_result acknowledge_and_read(const account_config& account, const read_request& request);
   status open(const account_config& account);
+  std::vector<std::string> take_progress(const account_config& account);
   result<std::vector<clients::message>> receive_or_find_end();
   status describe(const account_config& account, std::vector<clients::message> messages,
                   std::vector<received_ptr>& into);

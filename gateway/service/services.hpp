@@ -3,6 +3,7 @@
 
 #include "gateway/core/context.hpp"
 #include "gateway/relay/login_queue.hpp"
+#include "gateway/relay/lookup_pool.hpp"
 #include "gateway/relay/webhook_client.hpp"
 #include "gateway/runtime/fiber_pool.hpp"
 #include "gateway/runtime/socket_watcher.hpp"
@@ -17,6 +18,7 @@ struct services {
 
   login_queue logins;
   node_access access;
+  lookup_pool lookups{access};
   metrics counts;
   std::atomic<bool> is_stopping{false}; ///< no new work is taken
   std::stop_source stopped;             ///< nobody waits for the work in progress any longer

@@ -4,6 +4,7 @@
 
 #include "messages/admin/bot_runner.hpp"
 #include "messages/admin/endpoint.hpp"
+#include "messages/admin/invocations.hpp"
 
 namespace signet::admin::bots {
 
@@ -54,6 +55,13 @@ struct control_request {
   std::string bot{}, user{};
   std::uint64_t letter{};
   SIGNET_JSON_FIELDS(bot, user, letter)
+};
+
+/// `invocation` is the id that the route /invocations has shown.
+struct kill_request {
+  std::string bot{}, user{};
+  std::uint64_t invocation{};
+  SIGNET_JSON_FIELDS(bot, user, invocation)
 };
 
 /// Moves invocations to the release `index`; 0 is the one that runs. Without `user` or `from`, it moves all of them.
@@ -194,9 +202,10 @@ struct conversation_state {
   omitted_if_empty<std::string> tables{};
   std::optional<std::vector<table_row>> rows{};
   std::optional<open_invocation> invocation{};
-  std::optional<std::string> node{}; ///< on which its turns run; a node without peers does not say
+  std::optional<std::string> node{};           ///< on which its turns run; a node without peers does not say
+  std::optional<invocations::entry> current{}; ///< from feature level 4 on
   SIGNET_JSON_FIELDS(user, status, turn, attempts, waiting, state, shown, timers, letter, actor, calls, tables, rows,
-                     invocation, node)
+                     invocation, node, current)
 };
 
 /// It has the fields of one kind of cause.
@@ -227,8 +236,9 @@ struct dead_letter {
 struct actor_entry {
   std::string actor{}, status{};
   std::uint64_t turn{}, waiting{};
-  std::optional<std::string> node{}; ///< as in conversation_state
-  SIGNET_JSON_FIELDS(actor, status, turn, waiting, node)
+  std::optional<std::string> node{};  ///< as in conversation_state
+  std::optional<std::string> state{}; ///< of its invocation, or idle; from feature level 4 on
+  SIGNET_JSON_FIELDS(actor, status, turn, waiting, node, state)
 };
 
 struct actor_page {
@@ -284,6 +294,8 @@ inline constexpr endpoint<deploy_request, applied> deploy{path, "deploy"};
 inline constexpr endpoint<release_request, applied> release{path, "release"};
 inline constexpr endpoint<configure_request, applied> configure{path, "configure"};
 inline constexpr endpoint<move_request, moved_invocations> move{path, "move"};
+/// The invocation becomes a dead letter when its actor runs next. not_found: it has ended.
+inline constexpr endpoint<kill_request, applied> kill{path, "kill"};
 /// Deletes a part of the bot. Repeat it until the error is not_found.
 inline constexpr endpoint<bot_request, applied> remove{path, "remove"};
 

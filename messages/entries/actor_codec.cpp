@@ -43,6 +43,30 @@ struct part_reader {
   }
 };
 
+/// The structs of a turn cannot grow, so its span is stored like a row. No program can use this key.
+constexpr const char* span_row_key = "!span";
+
+void write_span(schema::TurnOfActor::Row::Builder to, const bot_turn& turn) {
+  auto raw = encode(turn.span.value());
+  if (turn.what == bot_turn::outcome::failed)
+    append(raw, as_bytes(turn.trace));
+  to.setKey(span_row_key);
+  to.setValue(as_data(raw));
+}
+
+/// False: it is malformed.
+bool take_span_row(bot_turn& turn) {
+  if (turn.rows.empty() || turn.rows.back().key != span_row_key)
+    return true;
+  const auto raw = std::move(turn.rows.back().value.data);
+  turn.rows.pop_back();
+  bytes_view rest = raw;
+  turn.span = take_turn_span(rest);
+  if (turn.what == bot_turn::outcome::failed)
+    turn.trace = as_text(rest);
+  return turn.span && is_clean_text(rest, turn.what == bot_turn::outcome::failed ? bot_trace_bytes_max : 0);
+}
+
 } // namespace
 
 void write_place(schema::MailPlace::Builder out, const mail_place& place) {
@@ -65,7 +89,12 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setAbout(person_as_data(mail->head.about));
     to.setContent(as_data(mail++->content));
   }
-  for (auto row = turn.rows.begin(); auto to : out.initRows(static_cast<unsigned>(turn.rows.size()))) {
+  for (auto row = turn.rows.begin();
+       auto to : out.initRows(static_cast<unsigned>(turn.rows.size()) + (turn.span ? 1 : 0))) {
+    if (row == turn.rows.end()) {
+      write_span(to, turn);
+      break;
+    }
     to.setKey(row->key);
     to.setAbout(person_as_data(row->about));
     to.setJson(row->value.json);
@@ -97,6 +126,7 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.rows.push_back(
         {read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
   });
+  read.good = read.good && take_span_row(turn);
   read.each(in.getReads(), [&](auto range) {
     turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()});
   });
@@ -106,7 +136,7 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
   });
   turn.marks = {read.up_to(journal_change::ends, in.getJournal()), in.getResumes(), in.getBegun(), in.getMoved()};
   if (turn.what == bot_turn::outcome::failed)
-    return read.good && turn.marks != turn_marks{} && turn.marks.journal <= journal_change::begins &&
+    return read.good && (turn.marks != turn_marks{} || turn.span) && turn.marks.journal <= journal_change::begins &&
            turn.mail.empty() && std::ranges::all_of(turn.rows, is_checkpoint_key, &bot_row_change::key) &&
            turn.reads.empty();
   if (turn.what == bot_turn::outcome::set_aside)

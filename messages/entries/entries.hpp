@@ -3,6 +3,7 @@
 // the replica sets it when it appends (set_entry_time).
 
 #include "messages/entries/actor_parts.hpp"
+#include "messages/entries/turn_span.hpp"
 #include "messages/envelope/file_tree.hpp"
 #include "messages/envelope/reader.hpp"
 #include "messages/envelope/voucher.hpp"
@@ -164,9 +165,12 @@ struct bot_turn {
   std::vector<bot_audience> audiences{};
   // from level 3 on
   turn_marks marks{};
+  // from level 4 on; a failed turn then also keeps its `trace`
+  std::optional<turn_span> span{};
+  trace_context trace_of_children() const { return span ? span->context : trace_context{}; }
   bool is_begin_record() const { return marks.journal == journal_change::begins; }
   bool has_more() const {
-    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} ||
+    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} || span ||
            (what == outcome::set_aside && (messages > 0 || !timers.empty()));
   }
   bool operator==(const bot_turn&) const = default;
@@ -175,10 +179,10 @@ struct bot_turn {
 std::size_t size_of(const bot_turn& turn);
 
 struct bot_order_given {
-  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove, cancel };
+  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove, cancel, kill };
   permalink bot;
   kind what = kind::pause;
-  std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release, move: index of the deployment
+  std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release, move: index of the deployment; kill: of the invocation
   permalink user;            ///< pause, resume, move, cancel; zero: the whole bot. hand_over; zero: those who run the cluster
   // release, as in bot_deployment. For move, `step` is the release to move from; 0: any.
   std::uint64_t step = 0;

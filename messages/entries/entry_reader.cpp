@@ -156,6 +156,7 @@ bot_order_given read_bot_ordered(field_reader& fields, schema::BotOrdered::Reade
     case schema::BotOrdered::MOVE: out.what = kind::move; out.number = in.getMove(); break;
     case schema::BotOrdered::REMOVE: out.what = kind::remove; break;
     case schema::BotOrdered::CANCEL: out.what = kind::cancel; break;
+    case schema::BotOrdered::KILL: out.what = kind::kill; out.number = in.getKill(); break;
     default: fields.good = false;
   }
   return out;

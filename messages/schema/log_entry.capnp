@@ -182,7 +182,7 @@ struct BotTurn {
 
 struct TurnOfActor {
   mail @0 :List(Mail);
-  rows @1 :List(Row);
+  rows @1 :List(Row);        # From level 4 on, a last one with the key "!span" holds a turn_span, and is not a row.
   reads @2 :List(Read);      # Which rows the handler was given. The turns before it tell what they held.
   messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
   timers @4 :List(BotTimer);
@@ -266,6 +266,7 @@ struct BotOrdered {
     remove @13 :Void;         # From level 3 on. Deletes a part of the bot's data; repeated until its releases are gone.
     cancel @14 :Void;         # From level 3 on. Cancels the invocation that is suspended in the user's conversation.
                               # From level 4 on, a `step` other than 0 names a failing turn, which is given up instead.
+    kill @15 :UInt64;         # From level 4 on. Makes a dead letter of the invocation that has begun with this turn.
   }
   user @6 :Identity.Permalink;  # pause, resume; empty: the whole bot.
   step @8 :UInt64;              # release: as in BotDeployed. move: only from this release; 0: from any.

@@ -10,6 +10,7 @@
 #include "storage/snapshot/earlier_rows.hpp"
 #include "storage/views/batch_plan.hpp"
 #include "storage/views/files.hpp"
+#include "storage/views/invocation_states.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
@@ -174,6 +175,8 @@ void apply_level_raised(applying& at, const level_content& what, entry_result& o
     release_earlier_deletions(at);
   if (at.level < level_of_mentions && what.level >= level_of_mentions)
     begin_mentions(at);
+  if (at.level < level_of_spans && what.level >= level_of_spans)
+    list_earlier_invocations(at.txn, at.now);
 }
 
 void applying::write_event(event_row event) {

@@ -250,7 +250,7 @@ void describe_bot_committed(json& out, const committed_content& what, const desc
     out["batch"] = describe_batch(what.batch, context.entry, context.options);
 }
 void describe_bot_ordered(json& out, const bot_order_given& what, const describe_context&) {
-  static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove", "cancel"};
+  static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove", "cancel", "kill"};
   out["bot"] = what.bot.hex();
   out["order"] = orders[static_cast<std::size_t>(what.what)];
   if (what.number != 0)

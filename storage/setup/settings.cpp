@@ -67,6 +67,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"node.echo_bot", &s.echo_bot},
     {"node.trusted_bots", &s.trusted_bots},
     {"node.unconfined_bots", &s.unconfined_bots},
+    {"node.bot_error_messages", &s.bot_error_messages},
     {"listen.mqtt", &listen.mqtt},
     {"listen.mqtts", &listen.mqtts},
     {"listen.ws", &listen.ws},
@@ -117,6 +118,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"s3.credentials_file", &s.s3.credentials_file},
     {"s3.addressing", &s.s3.addressing},
     {"admin.listen", &s.admin_listen},
+    {"tracing.endpoint", &s.tracing_endpoint},
     {"log.level", &s.log_level},
     {"log.format", &s.log_format},
   };
@@ -285,6 +287,8 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
   static const std::vector<std::string> levels{"trace", "debug", "info", "warn", "error"};
   if (std::find(levels.begin(), levels.end(), s.log_level) == levels.end())
     problems.push_back("log.level must be one of trace, debug, info, warn, error, not \"" + s.log_level + "\"");
+  if (const auto& url = s.tracing_endpoint; !url.empty() && !url.starts_with("http://") && !url.starts_with("https://"))
+    problems.emplace_back("tracing.endpoint must be a URL, such as http://127.0.0.1:4318/v1/traces");
   if (s.log_format != "text" && s.log_format != "json")
     problems.push_back("log.format must be text or json, not \"" + s.log_format + "\"");
 }

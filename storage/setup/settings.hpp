@@ -118,6 +118,8 @@ struct node_settings {
   bool echo_bot = false;
   std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/process/trusted_bots.hpp
   bool unconfined_bots = false;           ///< see actors/bots/sandbox/sandbox.hpp
+  bool bot_error_messages = false;        ///< failures keep the messages of exceptions, which may quote users
+  std::string tracing_endpoint;           ///< the URL of an OTLP/HTTP collector; empty: no spans are exported
   std::string log_level = "info";
   std::string log_format = "text";
   std::int64_t threads = 0;             ///< pooled actors; 0: as many as cores, at least 2

@@ -3,6 +3,7 @@
 // format (row_codec.hpp).
 
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/rows.hpp"
 #include "storage/tables/stored_table.hpp"
 
 namespace signet::storage {
@@ -34,6 +35,38 @@ struct begun_row {
   static std::optional<begun_row> decode(bytes_view raw);
 };
 
+/// From feature level 4 on.
+struct invocation_phase {
+  invocation_state state = invocation_state::none;
+  wall_ms since{};
+  std::uint64_t id = 0; ///< the number of the invocation's first turn
+  wall_ms started{};
+  trace_context trace{}; ///< of its first span
+  bool is_open() const { return state != invocation_state::none; }
+  bool operator==(const invocation_phase&) const = default;
+};
+/// While a dialogue waits for its person, `turn` may belong to another invocation than `wait`.
+struct invocation_status {
+  invocation_phase turn{}; ///< that has acted or failed, or is a dead letter
+  invocation_phase wait{};
+  log_index failed_at{};    ///< the record of the last failed attempt of `turn`
+  std::uint64_t killed = 0; ///< the invocation that an operator has killed
+  const invocation_phase& current() const { return turn.is_open() ? turn : wait; }
+  bool operator==(const invocation_status&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<invocation_status> decode(bytes_view raw);
+};
+struct invocation_order_key {
+  permalink bot;
+  std::string kind; ///< "user" for a conversation
+  invocation_state state{};
+  wall_ms since{};
+  permalink user{};
+  std::uint64_t letter = 0;
+  void encode(key_bytes& out) const;
+  static std::optional<invocation_order_key> decode(bytes_view raw);
+};
+
 namespace table {
 
 /// Suspended invocations, and those of dead letters. Written by botCommitted, botOrdered and levelRaised.
@@ -47,6 +80,18 @@ struct begun_turns {
   static constexpr stored_table ref{74, "begun_turns", table_scope::replicated, table_data::metadata};
   using key = bot_user_key;
   using value = begun_row;
+};
+/// What each actor with unfinished work is doing, and each dead letter. Written by the same entries as `invocations`.
+struct invocation_states {
+  static constexpr stored_table ref{80, "invocation_states", table_scope::replicated, table_data::metadata};
+  using key = invocation_key;
+  using value = invocation_status;
+};
+/// The same rows by kind, state and time.
+struct invocation_order {
+  static constexpr stored_table ref{81, "invocation_order", table_scope::replicated, table_data::metadata};
+  using key = invocation_order_key;
+  using value = empty_value;
 };
 
 } // namespace table

@@ -80,6 +80,8 @@ void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& 
     return;
   if (at.level < level_of_journals && what.what >= bot_order_given::kind::move)
     return;
+  if (at.level < level_of_spans && what.what == bot_order_given::kind::kill)
+    return;
   out.code = obey_order(at.txn, what);
   watch_presence(at.txn, at.index, what.bot);
 }
@@ -97,7 +99,7 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
       std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
     return;
   if (at.level < level_of_checkpoints && std::ranges::any_of(what.turns, [](const bot_turn& turn) {
-        return (turn.what == bot_turn::outcome::failed && !turn.rows.empty()) ||
+        return (turn.what == bot_turn::outcome::failed && !turn.rows.empty()) || turn.span ||
                std::ranges::any_of(turn.timers, is_step_timer, &bot_timer::name);
       }))
     return;

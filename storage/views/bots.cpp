@@ -9,6 +9,7 @@
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bot_seals.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/invocation_states.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
@@ -174,6 +175,7 @@ void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint
     if (letter->cause.what == kind::timer)
       erase_timer_origin(txn, bot, letter->user, letter->cause.timer, letter->cause.due);
     erase_invocation(txn, {bot, letter->user, number});
+    write_invocation_status(txn, {bot, letter->user, number}, {});
   }
   erase<table::letter_retries>(txn, {bot, number});
   if (erase<table::dead_letters>(txn, {bot, number}))
@@ -356,6 +358,7 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
     while (const auto last = txn.last_with_prefix(where, prefix))
       txn.erase(where, last->key);
   erase_invocations_of(txn, bot, user);
+  write_invocation_status(txn, {bot, user}, {});
   if (find_level(txn) >= level_of_journals)
     cancel_seals(txn, bot, user);
   if (const auto stood = get<table::conversations>(txn, {bot, user})) {
@@ -460,6 +463,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
   auto charter = read_charter(txn, bot);
   std::uint32_t sent = 0;  // by the turns before
   auto item = turns.size();
+  const bool has_spans = find_level(txn) >= level_of_spans;
   const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
     const bot_user_key who{bot, turn.user};
@@ -474,6 +478,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
         write_actor_parts(txn, index, bot, turn, item);
         write_invocation(txn, bot, turn, 0);
       }
+      if (has_spans)
+        write_status_of_turn(txn, index, bot, turn);
       continue;
     }
     // The cause is dealt with, one way or the other.
@@ -506,6 +512,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
         if (is_key_of_node(written.key) && is_erased(txn, written.about))
           end_wait_without_step(txn, {bot, turn.user, written.key});
     }
+    if (has_spans)
+      write_status_of_turn(txn, index, bot, turn);
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;
       if (number != 0)
@@ -526,6 +534,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       if (has_journals && turn.cause.mail.answers && is_erased(txn, turn.user))  // the letters of an erased person are deleted
         letter = {id_of_actor("erased person"), index, now, 1, letter.cause, {}, std::string{answer_for_erased_error}, {}, {}};
       put<table::dead_letters>(txn, {bot, number}, letter);
+      if (has_spans)
+        write_invocation_status(txn, {bot, letter.user, number}, status_of_dead_letter(turn));
     }
     move_on(conversation, turn, number);
     put<table::conversations>(txn, who, conversation);
@@ -601,6 +611,18 @@ ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& u
   return ec::ok;
 }
 
+/// The runner gives up the next turn of that invocation. A cancellation causes such a turn if the handler is waiting.
+ec request_kill(write_txn& txn, const bot_order_given& order) {
+  auto status = read_invocation_status(txn, {order.bot, order.user});
+  if (order.number == 0 || (status.turn.id != order.number && status.wait.id != order.number))
+    return ec::not_found;
+  if (status.wait.id == order.number)
+    request_cancellation(txn, order.bot, order.user);
+  status.killed = order.number;
+  write_invocation_status(txn, {order.bot, order.user}, status);
+  return ec::ok;
+}
+
 } // namespace
 
 void end_wait_without_step(write_txn& txn, const actor_row_key& row) {
@@ -673,6 +695,9 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
           conversation->attempts = 0;
           conversation->cause = {};
           conversation->outside.clear();
+          auto status = read_invocation_status(txn, {order.bot, letter->user});
+          close_turn_phase(status);
+          write_invocation_status(txn, {order.bot, letter->user}, status);
         }
         put<table::conversations>(txn, whose, *conversation);
       }
@@ -697,6 +722,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       if (order.step != 0 && find_level(txn) >= level_of_checkpoints)
         return request_abort(txn, order.bot, order.user, order.step);
       return request_cancellation(txn, order.bot, order.user);
+    case todo::kill: return request_kill(txn, order);
     case todo::remove:
       remove_bot(txn, order.bot, *bot);
       charter.resting_letters = charter.letters_dropped = 0;

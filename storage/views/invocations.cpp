@@ -16,6 +16,8 @@ bool changes_timer(const bot_turn& turn, std::string_view name, bool is_set) {
 }
 
 bool ends_call(const invocation_row& waiting, const bot_turn& turn) {
+  if (turn.span && turn.span->is_killed && turn.cause.timer == cancel_timer && turn.cause.letter == 0)
+    return true; // also for a dialogue that waits for its person
   const auto timer = waiting.steps > 0 ? deadline_timer : legacy_deadline_timer;
   return waiting.calls && ((turn.cause.letter == 0 && turn.cause.timer == timer) || changes_timer(turn, timer, false));
 }

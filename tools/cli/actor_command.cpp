@@ -24,13 +24,14 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
     after = page->after;
   }
   for (auto& [key, raw] : by_key) {
-    raw["actor"] = of_bots::readable_key(key);
+    raw["actor"] = readable_key(key);
     const auto each = read_json<admin::bots::actor_entry>(raw);
     if (common.json)
       print(raw);
     else
       std::cout << harmless(each.actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
-                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "") << "\n";
+                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "")
+                << (each.state ? "  state " + harmless(*each.state) : "") << "\n";
   }
   return exit_good;
 }
@@ -44,7 +45,7 @@ int tail_actor(const bot_flags& flags, const permalink& who, const common_flags&
       return report(current.error(), common);
     if (std::exchange(previous, current->raw) == current->raw)
       continue;
-    (void)print_bot_log(flags.data, flags.bot, seen, common, of_bots::encoded_key(flags.user) + ": ");
+    (void)print_bot_log(flags.data, flags.bot, seen, common, encoded_key(flags.user) + ": ");
     if (const auto code = of_bots::show_one(flags, who, common); code != exit_good || !flags.follow)
       return code;
     std::cout.flush();
@@ -58,7 +59,7 @@ auto control_actor(const admin::bots::control_endpoint& to, const char* done) {
 }
 
 result<permalink> find_actor(const bot_flags& flags) {
-  const auto who = id_of_actor(of_bots::encoded_key(flags.user));
+  const auto who = id_of_actor(encoded_key(flags.user));
   return of_bots::ask(flags, admin::bots::conversation, {.user = who.hex()})
       .and_then([&](const admin::bots::conversation_state& current) -> result<permalink> {
         if (!current.actor && current.turn == 0 && flags.user.find('/') == std::string::npos)

@@ -1,11 +1,10 @@
 #include "tools/cli/bot_asking.hpp"
 
 #include "messages/entries/entries.hpp"
-#include "signet/table.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/bot_program.hpp"
+#include "tools/cli/invocation_output.hpp"
 
-#include <charconv>
 #include <iostream>
 
 namespace signet::cli::of_bots {
@@ -24,59 +23,6 @@ CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const
   add_json(*out, call);
   example(*out, shown);
   out->callback([run = std::move(run), &call] { call.code = run(); });
-  return out;
-}
-
-namespace {
-
-/// A part of a key that is the encoding of a number, in decimal digits. Nothing: it is a text.
-std::optional<std::string> number_in_key(std::string_view part) {
-  const auto digits = part.substr(part.starts_with('-') ? 1 : 0);
-  std::uint64_t bits = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), bits);
-  if (part == bots::typed_key{bits}.encoded())
-    return std::to_string(bits);
-  const auto with_sign = static_cast<std::int64_t>(bits);
-  return part == bots::typed_key{with_sign}.encoded() ? std::optional{std::to_string(with_sign)} : std::nullopt;
-}
-
-/// Appends the encoding of the number at `at`, and returns its end. Null: there is none of this type.
-template <class Number>
-const char* encode_number(const char* at, const char* end, std::string& to) {
-  Number whole = 0;
-  const auto read = std::from_chars(at, end, whole);
-  if (read.ec != std::errc{})
-    return nullptr;
-  to += bots::typed_key{whole}.encoded();
-  return read.ptr;
-}
-
-} // namespace
-
-std::string readable_key(std::string_view encoded) {
-  std::string out;
-  for (std::size_t at = 0, end = 0; at <= encoded.size(); at = end + 1) {
-    end = std::min(encoded.find_first_of("\t/", at), encoded.size());
-    const auto part = encoded.substr(at, end - at);
-    if (const auto whole = number_in_key(part))
-      out += "#" + *whole;
-    else
-      for (const char c : part.substr(0, part.find('\x1F'))) // this marks a text of twenty digits
-        out.append(c == ',' || c == '#' || c == '\\' ? "\\" : "").push_back(c);
-    out += end == encoded.size() ? "" : encoded[end] == '/' ? "/" : ",";
-  }
-  return out;
-}
-
-std::string encoded_key(std::string_view readable) {
-  std::string out;
-  for (const char *at = readable.data(), *end = at + readable.size(); at < end; ++at) {
-    const auto encode = at + 1 < end && at[1] == '-' ? encode_number<std::int64_t> : encode_number<std::uint64_t>;
-    if (const auto* after = *at == '#' ? encode(at + 1, end, out) : nullptr)
-      at = after - 1;
-    else
-      out += *at == '\\' && at + 1 < end ? *++at : *at == ',' ? '\t' : *at;
-  }
   return out;
 }
 
@@ -182,6 +128,8 @@ void show_conversation(const decoded_conversation& decoded) {
   if (!what.tables.empty())
     std::cout << "  tables " << harmless(to_json_text<std::vector<std::string>>(what.tables)) << "\n";
   show_wait(what, awaited);
+  if (what.current && what.current->last_failure)
+    std::cout << "  last error " << failure_text(*what.current->last_failure) << "\n";
   if (what.invocation && what.invocation->pinned_to)
     std::cout << "  pinned to release " << *what.invocation->pinned_to << "\n";
   std::cout << "  state " << harmless(type) << (type.empty() ? "" : " ") << harmless(what.state.text)

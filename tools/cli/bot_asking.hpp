@@ -2,6 +2,7 @@
 // How `signet bot` and `signet actor` ask a node, and read its answers.
 
 #include "messages/admin/bots.hpp"
+#include "messages/util/actor_keys.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
 
@@ -51,8 +52,5 @@ CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const
 result<bytes> load_program(const bot_flags& flags);
 /// Prints a conversation or an actor; with flags.table, rows.
 int show_one(const bot_flags& flags, const permalink& who, const common_flags& common);
-/// KIND/KEY as people type it: commas between the parts of a key, and # before a number. And back.
-std::string readable_key(std::string_view encoded);
-std::string encoded_key(std::string_view readable);
 
 } // namespace signet::cli::of_bots

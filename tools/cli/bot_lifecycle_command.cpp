@@ -19,8 +19,7 @@ struct lifecycle_flags {
 
 /// The actor or conversation that --actor or --user names.
 result<permalink> find_selected(const lifecycle_flags& flags, const common_flags& common) {
-  return flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user)
-                             : id_of_actor(of_bots::encoded_key(flags.actor));
+  return flags.actor.empty() ? home::find(common.home).resolve(flags.bot.user) : id_of_actor(encoded_key(flags.actor));
 }
 
 int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) {

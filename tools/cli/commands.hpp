@@ -49,6 +49,8 @@ void add_clock_commands(CLI::App& app, invocation& call);     // clock
 void add_identity_commands(CLI::App& app, invocation& call);  // id, token
 void add_message_commands(CLI::App& app, invocation& call);   // send, inbox, erase, encode, decode
 void add_bot_commands(CLI::App& app, invocation& call);       // bot
+void add_invocation_commands(CLI::App& app, invocation& call);  // invocation, console
+void add_trace_command(CLI::App& app, invocation& call);      // trace
 void add_gateway_commands(CLI::App& app, invocation& call);   // gateway
 void add_new_commands(CLI::App& app, invocation& call);       // new
 void add_replay_commands(CLI::App& app, invocation& call);    // replay, capture

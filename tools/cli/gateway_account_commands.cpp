@@ -101,14 +101,6 @@ status apply_account_privacy(const account_command_flags& flags, const common_fl
   });
 }
 
-/// It creates no files in a home that does not have the account.
-result<home::lock> lock_existing_account(const gateway_home& files, const std::string& name) {
-  const auto known = files.load(name);
-  if (!known && known.error().code == ec::not_found)
-    return tl::make_unexpected(known.error());
-  return files.lock_accounts();
-}
-
 status set_account(const account_command_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   const auto held = lock_existing_account(files, flags.name);
@@ -185,6 +177,14 @@ void print_account(const gateway::account_config& account, const common_flags& c
                        {"webhook", !settings.webhook_url.empty()}};
     write_json(out["send"], settings.send);
     write_json(out["receive"], settings.receive);
+    if (settings.callbacks == true)
+      out["callbacks"] = true;
+    for (const auto& each : settings.hooks)
+      out["hooks"].push_back({{"name", each.name},
+                              {"bot", each.bot},
+                              {"actor", each.actor},
+                              {"type", each.type},
+                              {"headers", each.headers}});
     print(out);
     return;
   }
@@ -203,6 +203,10 @@ void print_account(const gateway::account_config& account, const common_flags& c
     std::cout << "  max-delivery " << settings.max_delivery_bytes << "\n";
   if (!settings.webhook_url.empty())
     std::cout << "  webhook\n";
+  if (settings.callbacks == true)
+    std::cout << "  callbacks\n";
+  for (const auto& each : settings.hooks)
+    std::cout << "  hook " << harmless(each.name + ": " + each.type + " to " + each.actor) << "\n";
 }
 
 int list_accounts(const common_flags& common) {

@@ -20,11 +20,19 @@ result<gateway::node_access> find_node_access(const tls_trust& trust, const comm
       .map([&] { return out; });
 }
 
+result<home::lock> lock_existing_account(const gateway::gateway_home& files, const std::string& name) {
+  const auto known = files.load(name);
+  if (!known && known.error().code == ec::not_found)
+    return tl::make_unexpected(known.error());
+  return files.lock_accounts();
+}
+
 void add_gateway_commands(CLI::App& app, invocation& call) {
   auto* parent = app.add_subcommand("gateway", "Let unmodified MQTT and HTTP clients send and receive, each under an "
                                                "account whose keys the gateway holds");
   parent->require_subcommand(1);
   add_gateway_account_commands(*parent, call);
+  add_gateway_hook_command(*parent, call);
   add_gateway_run_command(*parent, call);
   add_gateway_backup_commands(*parent, call);
   add_gateway_inspection_commands(*parent, call);

@@ -9,10 +9,13 @@ namespace signet::cli {
 void add_gateway_account_commands(CLI::App& parent, invocation& call); // add, set, list, password, remove
 void add_gateway_inspection_commands(CLI::App& parent, invocation& call);
 void add_gateway_backup_commands(CLI::App& parent, invocation& call); // backup, restore
+void add_gateway_hook_command(CLI::App& parent, invocation& call);
 void add_gateway_run_command(CLI::App& parent, invocation& call);
 
 /// The gateway's files in the home that the flags name.
 gateway::gateway_home find_gateway_home(const common_flags& common);
+/// It creates no files in a home that does not have the account.
+result<home::lock> lock_existing_account(const gateway::gateway_home& files, const std::string& name);
 /// Checks the URLs of the nodes, and adopts the keys that the owner's home has pinned for them.
 result<gateway::node_access> find_node_access(const tls_trust& trust, const common_flags& common);
 

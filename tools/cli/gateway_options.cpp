@@ -16,6 +16,7 @@ const std::map<std::string, void (*)(account_settings&)>& clearable_settings() {
       {"receive", [](account_settings& of) { of.receive.clear(); }},
       {"ignore", [](account_settings& of) { of.ignore.clear(); }},
       {"at-most-once", [](account_settings& of) { of.at_most_once = false; }},
+      {"callbacks", [](account_settings& of) { of.callbacks.reset(); }},
       {"max-delivery", [](account_settings& of) { of.max_delivery_bytes = 0; }},
       {"webhook",
        [](account_settings& of) {
@@ -169,6 +170,8 @@ void add_account_options(CLI::App& command, account_flags& into) {
       ->option_text("HOW");
   command.add_flag("--at-most-once", into.at_most_once,
                    "Remove a message from the inbox once it is written to a QoS 0 subscriber");
+  command.add_flag("--callbacks", into.callbacks,
+                   "Serve the callback URLs of the allowed bots under /callbacks/NAME/BOT");
   command
       .add_option_function<std::uint32_t>(
           "--max-delivery", [&into](std::uint32_t bytes) { into.max_delivery_bytes = bytes; },
@@ -185,7 +188,7 @@ void add_account_options(CLI::App& command, account_flags& into) {
 
 void add_clear_option(CLI::App& command, account_flags& into) {
   add_repeatable_option(command, "--clear", into.clear, "SETTING",
-                        "First reset allow, send, receive, ignore, webhook, at-most-once or max-delivery")
+                        "First reset allow, send, receive, ignore, webhook, callbacks, at-most-once or max-delivery")
       ->check(CLI::IsMember(clearable_settings()));
 }
 
@@ -199,6 +202,8 @@ result<account_settings> apply_account_flags(const account_flags& flags, const k
   if (!flags.privacy.empty())
     to.privacy = flags.privacy;
   to.at_most_once = to.at_most_once || flags.at_most_once;
+  if (flags.callbacks)
+    to.callbacks = true;
   to.max_delivery_bytes = flags.max_delivery_bytes.value_or(to.max_delivery_bytes);
   return apply_peer_flags(flags, owner, to).and_then([&] { return apply_webhook_flags(flags, to); }).map([&] {
     return to;

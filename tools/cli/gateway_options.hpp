@@ -10,7 +10,7 @@ namespace signet::cli {
 struct account_flags {
   std::vector<std::string> allow, send, receive, ignore, webhook_addresses, clear;
   std::string preset, privacy, webhook;
-  bool at_most_once = false;
+  bool at_most_once = false, callbacks = false;
   std::optional<std::uint32_t> max_delivery_bytes;
 };
 

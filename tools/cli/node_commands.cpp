@@ -124,6 +124,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     nlohmann::json ready{{"ready", !urls.empty()}, {"node", settings.name}, {"cluster", node.cluster().hex()},
                          {"node_key", node.node_key().hex()}, {"data", std::filesystem::absolute(settings.data).string()},
                          {"listening", urls}, {"console", node.console()}, {"bots", bots}};
+    if (dev && !node.console().empty())
+      ready["console_link"] = node.console_link();
     if (with_gateway)
       ready["gateway"] = gateway_urls;
     print(ready);
@@ -136,6 +138,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
       std::cout << "  gateway on " << url << "\n";
     if (const auto console = node.console(); !console.empty())
       std::cout << "  console at " << console << "\n";
+    if (const auto link = dev ? node.console_link() : ""; !link.empty())
+      std::cout << "  invocations at " << link << "\n";
     std::cout << "  data in " << std::filesystem::absolute(settings.data).string() << "\n";
     if (node.joining())
       std::cout << "  it serves no clients until it has joined; on a node of the cluster, run: signet cluster add "
@@ -263,6 +267,7 @@ void add_node_commands(CLI::App& app, invocation& call) {
     node_settings settings;
     settings.data = flags->data;
     settings.echo_bot = !flags->no_echo;
+    settings.bot_error_messages = true;
     settings.listen.ws = loopback_port(flags->ws);
     settings.listen.mqtt = loopback_port(flags->mqtt);
     if (auto taken = apply_environment(settings, signet_environment()); !taken) {

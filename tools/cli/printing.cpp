@@ -2,6 +2,7 @@
 
 #include "messages/entries/retention_command.hpp"
 #include "messages/mqtt/topics.hpp"
+#include "messages/util/json_input.hpp"
 #include "tools/cli/readable_body.hpp"
 
 #include <iostream>
@@ -113,6 +114,8 @@ void print_message(const delivered_message& message, const opened_message& opene
       line["text"] = std::string(as_text(object.body));
     else
       line["body_base64url"] = to_base64url(object.body);
+    if (!line.contains("text") && is_json_body(object.body))
+      line["json"] = parse_json(as_text(object.body));
     print_buffered(line);
     return;
   }

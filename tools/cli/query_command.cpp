@@ -36,7 +36,7 @@ int print_query_reply(const query_reply& reply, const common_flags& common) {
 }
 
 int query_as_client(const query_flags& flags, const common_flags& common) {
-  const auto actor = of_bots::encoded_key(flags.actor);
+  const auto actor = encoded_key(flags.actor);
   if (const auto valid = validate_query(flags.name, flags.text, actor); !valid)
     return report(valid.error(), common);
   const auto where = home::find(common.home);
@@ -64,7 +64,7 @@ int query_as_operator(const query_flags& flags, const common_flags& common) {
       return report({ec::configuration, "the actor, name and text of a query must be UTF-8 text"}, common);
   const auto actor = flags.actor.starts_with(of_user)
                          ? home::find(common.home).resolve(flags.actor.substr(of_user.size())).map(actor_of_user)
-                         : of_bots::encoded_key(flags.actor);
+                         : encoded_key(flags.actor);
   const auto said = actor.and_then([&](const std::string& found) {
     return of_bots::ask(flags.bot, admin::bots::query, {.actor = found, .name = flags.name, .text = flags.text});
   });

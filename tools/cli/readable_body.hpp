@@ -7,6 +7,8 @@
 
 namespace signet::cli {
 
+/// Whether it is a JSON object or array.
+bool is_json_body(bytes_view body);
 /// Lines after the first are indented, so that none can pass for another message.
 std::string readable_body(std::string_view type, bytes_view body);
 

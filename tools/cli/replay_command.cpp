@@ -111,7 +111,7 @@ struct where {
 
 result<where> open(const replay_flags& flags, const common_flags& common) {
   const bool is_actor = flags.user.find('/') != std::string::npos;
-  auto user = is_actor ? id_of_actor(of_bots::encoded_key(flags.user)) : home::find(common.home).resolve(flags.user);
+  auto user = is_actor ? id_of_actor(encoded_key(flags.user)) : home::find(common.home).resolve(flags.user);
   if (!user)
     return tl::make_unexpected(user.error());
   const bool is_encrypted = storage::environment::encrypted(flags.data).value_or(false);
@@ -130,7 +130,7 @@ std::string describe(const bots::turn_cause& cause) {
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
     return "timer " + timer->name;
   if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
-    return mail->cancels ? "cancellation" : (mail->answers() ? "answer of " : mail->type + " from ") + of_bots::readable_key(mail->actor);
+    return mail->cancels ? "cancellation" : (mail->answers() ? "answer of " : mail->type + " from ") + readable_key(mail->actor);
   if (const auto* sealed = std::get_if<bots::message_sealed>(&cause))
     return "seal of " + sealed->message.hex();
   return std::get<bots::presence_changed>(cause).online ? "came online" : "went offline";

@@ -102,6 +102,8 @@ int run(int argc, char** argv) {
   add_message_commands(app, call);
   add_gateway_commands(app, call);
   add_bot_commands(app, call);
+  add_invocation_commands(app, call);
+  add_trace_command(app, call);
   add_new_commands(app, call);
   add_replay_commands(app, call);
   add_data_commands(app, call);

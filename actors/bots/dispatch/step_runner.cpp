@@ -2,13 +2,13 @@
 
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "actors/bots/scheduler/turn_spans.hpp"
 
 namespace signet {
 namespace {
 
 /// After so many lost processes a step runs alone.
 constexpr std::uint8_t step_crashes_max = 3;
-constexpr std::size_t step_name_bytes_shown = 64;
 /// An outage must not cost one replay for each member of a large group.
 constexpr std::size_t replayed_failures_max = 100;
 
@@ -209,6 +209,8 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
   request.step = index;
   what.state = attempt::phase::running;
   what.about = summary.about;
+  what.started = context_.now.wall;
+  what.origin = where.party.status.wait.trace.origin;
   what.is_from_cache = use.from > 0;
   what.deadline = context_.now.steady + what.stored.progress.wanted.timeout_ms;
   cache_.keep(user, invocation, what.host, use.key, std::move(summary));
@@ -285,6 +287,13 @@ void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversa
     failing_[key.first] = {ended.step, name.empty() ? "step" : name};
     const auto backoff_ms = value(context_.after(context_.rules.retry, progress.failures)) - value(context_.now.steady);
     turn.timers.push_back(attempt_timer(ended.step, ended.stored, wall_ms{value(turn.now) + backoff_ms}));
+    const step_note note{find_step_note(key.second, queue_.rows_of(key.first)).name, ended.result->error.value(),
+                         clean(ended.result->trace, bot_trace_bytes_max)};
+    turn.rows.push_back(step_note_row(key.second, ended.about, note));
+  }
+  if (awaits_step(where, ended.step)) {
+    begin_step_span(context_, where, ended.started, turn);
+    turn.span.value().wait = failing_.contains(key.first) ? invocation_state::retrying : invocation_state::running;
   }
   if (ended.result->error)
     report_failure(ended, name_as_actor(where.party.actor, key.first), outcome.has_value());
@@ -335,6 +344,14 @@ void step_runner::on(bot_turn_ended& event) {
   } else {
     finish(at, std::move(result));
   }
+}
+
+void step_runner::on(bot_step_progressed& event) {
+  const auto found = runs_.find(event.id);
+  if (found == runs_.end())
+    return;
+  if (const auto& running = found->second->second; !running.about.is_zero())
+    context_.orders.emplace_back(send_bot_progress{running.about, running.origin, std::move(event.text)});
 }
 
 void step_runner::on(bot_fetched& event) {

@@ -40,6 +40,8 @@ private:
     permalink about{}; ///< the person of its journal
     std::uint64_t host = 0, run = 0;
     steady_ms deadline{};
+    wall_ms started{};
+    link origin{}; ///< of its trace
     bool is_from_cache = false, has_timed_out = false;
     std::unique_ptr<bots::turn_result> result{};
   };
@@ -71,6 +73,7 @@ private:
   void on(bot_host_ready& event) { hosts_.on(event); }
   void on(bot_host_outdated& event) { hosts_.on(event); }
   void on(bot_fetched& event);
+  void on(bot_step_progressed& event);
   void on(auto&) {}
 
   scheduler_context& context_;

@@ -24,7 +24,7 @@ std::optional<std::string> turn_requests::send(turn_in_progress& what, bots::tur
     if (progress && !progress->error.empty())
       final_error = progress->error;
     else
-      orders.push_back({0, std::move(each), std::move(progress)});
+      orders.push_back({0, std::move(each), std::move(progress), what.turn.trace_of_children()});
   }
   if (!final_error.empty() && (!result.http_first || orders.empty())) {
     result.rule = {.attempts = 1, .pause = result.rule.pause};

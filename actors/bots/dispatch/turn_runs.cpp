@@ -4,8 +4,10 @@
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/client_requests.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "actors/bots/scheduler/turn_spans.hpp"
 #include "messages/entries/retention_command.hpp"
 
 #include <algorithm>
@@ -112,6 +114,11 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   }
   std::erase_if(turn.outside, is_read); // an attempt reads again unless a checkpoint holds the answer
   const auto start = load_inputs(context_, queue_, where, what);
+  if (context_.has_checkpoints) {
+    begin_span(context_, queue_, where, what);
+    if (serve_client(context_, queue_, what))
+      return;
+  }
   using enum bots::turn_start::kind;
   const bool is_settled = start.what != is_rejected && settle_mail(context_, queue_, what);
   if (start.what == runs)
@@ -141,9 +148,12 @@ void bot_hosts::start_attempt(std::uint64_t host, turn_in_progress what, loaded_
     load_checkpoints(queue_, where, what);
   auto& turn = what.turn;
   const bool was_given_up = what.is_given_up();
-  if (!was_given_up && !queue_.is_aborted(turn.user, where))
+  const bool was_killed = is_killed(where, turn);
+  if (!was_given_up && !was_killed && !queue_.is_aborted(turn.user, where))
     return dispatch(host, std::move(what), where);
-  const auto error = was_given_up ? turn.error : describe_abort(turn);
+  if (was_killed)
+    turn.span.value().is_killed = true;
+  const auto error = was_given_up ? turn.error : was_killed ? std::string{bots::killed_error} : describe_abort(turn);
   const bots::failure_rule rule{.attempts = 1, .pause = was_given_up && turn.pause};
   turn.what = bot_turn::outcome::done; // fail_turn sets it aside, and runs the dead-letter handler
   choose_release(context_, where, what);

@@ -23,7 +23,9 @@ struct bot_services {
   peer_sender send_to_peer{};                            ///< empty: this node stands alone
   supervision::directory* runners = nullptr; ///< where they are listed by the name of their bot; null: nowhere
   const trusted_bots* trusted = nullptr;
-  bool is_encrypted = false; ///< the store is, so no program may be unpacked on a disk
+  bool is_encrypted = false;                                ///< the store is, so no program may be unpacked on a disk
+  bool exports_spans = false, keeps_error_messages = false; ///< see node_settings
+  std::function<void(const permalink& to, bytes_view payload)> send_progress{}; ///< may be empty
   clock_source* clock = &system_clock();
   random_source* random = &system_random();
   std::chrono::milliseconds propose_timeout{10'000};

@@ -32,6 +32,8 @@ public:
     auto& request = order_.wanted.request;
     origin_ = host_of_url(request.url).value_or("");
     add_header("Idempotency-Key", order_.wanted.key);
+    if (!order_.trace.origin.is_zero())
+      add_header("traceparent", to_traceparent(order_.trace));
     if (is_form_encoded(request.body))
       add_header("Content-Type", "application/x-www-form-urlencoded");
     progress_ = order_.progress.value_or(request_progress{request.method});

@@ -37,6 +37,8 @@ struct host_listener {
   std::function<void(bots::turn_result)> checkpoint{};
   /// The process should be replaced. Empty: the host replaces it when its turns have ended, and holds new ones back until then.
   std::function<void()> outdated{};
+  /// Of a running step. May be empty.
+  std::function<void(std::uint64_t id, std::string text)> progress{};
 };
 
 class bot_host {

@@ -12,6 +12,7 @@
 #include "checkpoint_lines.hpp"
 #include "row_lines.hpp"
 #include "signet/turn_json.hpp"
+#include "step_rules.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -481,6 +482,17 @@ private:
         checkpoints_.send(bots::to_line(answer));
   }
 
+  /// Nothing else would slow down a step that reports in a loop.
+  void pass_on_progress(std::uint64_t id, std::string text) {
+    constexpr std::size_t each_second_max = 200;
+    if (const auto now = std::chrono::steady_clock::now(); now >= progress_counted_until_) {
+      progress_counted_until_ = now + std::chrono::seconds{1};
+      progress_counts_.clear();
+    }
+    if (listener_.progress && ++progress_counts_[id] <= each_second_max)
+      listener_.progress(id, std::move(text));
+  }
+
   void take_result(std::string_view line) {
     const auto id = bots::find_id(line);
     const auto found = id ? open_.find(*id) : open_.end();
@@ -490,6 +502,8 @@ private:
         say("(logged, because a result must be a JSON object on a line of its own, with the numeric \"id\" of an open request)");
       return;
     }
+    if (auto text = found->second.request.step ? bots::read_progress(line) : std::nullopt)
+      return pass_on_progress(*id, std::move(*text));
     bots::turn_result result;
     try {
       result = bots::read_result(line, found->second.request);
@@ -572,6 +586,8 @@ private:
 
   const host_program program_;
   const host_listener listener_;
+  std::map<std::uint64_t, std::size_t> progress_counts_;  // by request
+  std::chrono::steady_clock::time_point progress_counted_until_{};
   const descriptor alarm_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::mutex mutex_;
   std::deque<turn> requests_;

@@ -1,6 +1,7 @@
 #include "actors/bots/queries/query_runner.hpp"
 
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "invocation_rules.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
@@ -100,6 +101,8 @@ void query_runner::run(const storage::read_txn& txn, pending query) {
   request->id = ++last_request_;
   request->now = services_.clock->wall();
   request->config = settings_.values;
+  if (services_.keeps_error_messages)
+    request->config.emplace(bots::error_messages_setting, "true");
   services_.random->fill(request->seed);
   query.state = request->state;
   if (value(query.deadline) == 0) {

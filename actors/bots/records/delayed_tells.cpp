@@ -33,7 +33,7 @@ std::string sender_id(const bots::actor_mail& mail) {
 }
 
 void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn) {
-  auto raw = encode_origin({arrival, mail.id});
+  auto raw = encode_origin({.set_at = arrival, .id = mail.id, .trace = turn.trace_of_children()});
   append_place(raw, turn.cause.mail);
   storage::append_field(raw, as_bytes(mail.bot));
   storage::append_field(raw, as_bytes(mail.actor));

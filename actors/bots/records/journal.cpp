@@ -17,6 +17,8 @@ constexpr std::size_t place_digits = 4;
 constexpr char delay_suffix = 'w'; ///< every other key of the node ends in a hexadecimal digit
 static_assert(bots::row_bytes_max + bots::key_bytes_max + 64 < actor_content_bytes_max);
 
+enum class origin_form : std::uint8_t { plain, recurring, traced };
+
 std::string place_text(std::size_t number) {
   bytes raw;
   append_u16(raw, static_cast<std::uint16_t>(number));
@@ -200,11 +202,26 @@ void append_place(bytes& to, const mail_place& place) {
 
 mail_place read_place(storage::reader& in) { return {in.as<log_index>(), in.u16()}; }
 
+void append_trace(bytes& to, const trace_context& trace) {
+  bytes raw;
+  append(raw, trace);
+  append_field(to, raw);
+}
+
+trace_context read_trace(storage::reader& in) {
+  auto raw = in.raw(in.u16());
+  return take_trace_context(raw).value_or(trace_context{});
+}
+
 bytes encode_origin(const timer_origin& origin) {
   bytes raw;
   append_u64(raw, value(origin.set_at));
   append_field(raw, as_bytes(origin.id));
-  raw.push_back(origin.repeat ? 1 : 0);
+  using enum origin_form;
+  const auto form = origin.repeat ? recurring : origin.trace.origin.is_zero() ? plain : traced;
+  raw.push_back(static_cast<std::uint8_t>(form));
+  if (form == traced)
+    append_trace(raw, origin.trace);
   if (origin.repeat) {
     append_u64(raw, origin.repeat->every_ms);
     append_field(raw, as_bytes(origin.repeat->cron));
@@ -216,7 +233,10 @@ bytes encode_origin(const timer_origin& origin) {
 
 timer_origin read_origin(storage::reader& in) {
   timer_origin out{in.as<wall_ms>(), text_field(in)};
-  if (in.flag()) {
+  const auto form = static_cast<origin_form>(in.u8());
+  if (form == origin_form::traced)
+    out.trace = read_trace(in);
+  if (form == origin_form::recurring) {
     out.repeat = {in.u64(), text_field(in), text_field(in)};
     out.is_next_run = in.flag();
   }

@@ -66,12 +66,15 @@ std::uint64_t find_delay(const bot_turn& turn);
 std::optional<bytes> find_row(const std::string& key, const row_scan& rows);
 void append_place(bytes& to, const mail_place& place);
 mail_place read_place(storage::reader& in);
+void append_trace(bytes& to, const trace_context& trace);
+trace_context read_trace(storage::reader& in);
 
 struct timer_origin {
   wall_ms set_at{};
   std::string id;
   std::optional<bots::recurrence> repeat{};
   bool is_next_run = false; ///< the node has set the timer, because the run before it had ended
+  trace_context trace{};    ///< that a timer without `repeat` continues, from feature level 4 on
 };
 bytes encode_origin(const timer_origin& origin);
 /// The row of a delayed tell continues behind these fields.

@@ -1,24 +1,49 @@
 #include "actors/bots/records/mail_content.hpp"
 
+#include "actors/bots/records/journal.hpp"
 #include "storage/tables/row_reader.hpp"
 
 namespace signet {
 namespace {
 
 constexpr std::uint8_t impersonal_flag = 1, retry_flag = 2, bounce_flag = 4, due_flag = 8, cancel_flag = 16,
-                       link_flag = 32;
+                       link_flag = 32, trace_flag = 64, request_flag = 128;
+
+bool has_request_fields(const mail_content& what) {
+  return what.is_failure || !what.callback.empty() || !what.headers.empty();
+}
+
+void append_request_fields(bytes& out, const mail_content& what) {
+  out.push_back(what.is_failure ? 1 : 0);
+  storage::append_field(out, as_bytes(what.callback));
+  out.push_back(static_cast<std::uint8_t>(what.headers.size()));
+  for (const auto& [name, text] : what.headers) {
+    storage::append_field(out, as_bytes(name));
+    storage::append_field(out, as_bytes(text));
+  }
+}
+
+void read_request_fields(storage::reader& in, mail_content& out) {
+  out.is_failure = in.flag();
+  out.callback = storage::text_field(in);
+  for (auto count = in.u8(); count > 0; --count) {
+    const auto name = storage::text_field(in);
+    out.headers[name] = storage::text_field(in);
+  }
+}
 
 } // namespace
 
 bytes encode_mail(const mail_content& what) {
   bytes out;
-  out.reserve(64 + what.type.size() + what.body.size());
+  out.reserve(128 + what.type.size() + what.body.size());
   if (!what.id.empty()) {
     out.push_back(0);
-    out.push_back(static_cast<std::uint8_t>((what.personal ? 0 : impersonal_flag) |
-                                            (what.follows_retry ? retry_flag : 0) | (what.bounced ? bounce_flag : 0) |
-                                            (value(what.due) != 0 ? due_flag : 0) | (what.cancels ? cancel_flag : 0) |
-                                            (what.reply_to.is_zero() ? 0 : link_flag)));
+    out.push_back(static_cast<std::uint8_t>(
+        (what.personal ? 0 : impersonal_flag) | (what.follows_retry ? retry_flag : 0) |
+        (what.bounced ? bounce_flag : 0) | (value(what.due) != 0 ? due_flag : 0) | (what.cancels ? cancel_flag : 0) |
+        (what.reply_to.is_zero() ? 0 : link_flag) | (what.trace.origin.is_zero() ? 0 : trace_flag) |
+        (has_request_fields(what) ? request_flag : 0)));
     append(out, from_hex(what.id).value());
     if (!what.personal)
       append(out, what.person.view());
@@ -29,6 +54,10 @@ bytes encode_mail(const mail_content& what) {
       append_u64(out, value(what.due));
     if (!what.reply_to.is_zero())
       append(out, what.reply_to.view());
+    if (!what.trace.origin.is_zero())
+      append_trace(out, what.trace);
+    if (has_request_fields(what))
+      append_request_fields(out, what);
   }
   append(out, as_bytes(what.type));
   out.push_back(0);
@@ -53,6 +82,10 @@ mail_content decode_mail(bytes_view raw) {
     out.cancels = (flags & cancel_flag) != 0;
     if ((flags & link_flag) != 0)
       out.reply_to = in.as<link>();
+    if ((flags & trace_flag) != 0)
+      out.trace = read_trace(in);
+    if ((flags & request_flag) != 0)
+      read_request_fields(in, out);
   }
   const auto plain = as_text(in.rest());
   const auto end = plain.find('\0');

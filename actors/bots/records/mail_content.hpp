@@ -4,11 +4,14 @@
 //   plain                  type ‖ 0 ‖ body
 //   from feature level 3   0 ‖ flags u8 ‖ id 16 ‖ person 32, if it is impersonal ‖ bot, actor and sentence, if it has
 //                          bounced ‖ due u64, if it is delayed ‖ link 32, if it names a message ‖ plain
+//   from feature level 4   before `plain` also: trace context ‖ failed u8, callback and headers, if any of them is set
 //
 // Impersonal mail names its person here and not in its head, so erasure does not empty it. A call that would deadlock
 // bounces: it is addressed to its caller as a refusal, and the content keeps whom it was meant for.
 
 #include "messages/entries/actor_parts.hpp"
+#include "messages/entries/turn_span.hpp"
+#include "signet/turn.hpp"
 
 namespace signet {
 
@@ -28,6 +31,10 @@ struct mail_content {
   wall_ms due{};        ///< of a delayed tell
   bool cancels = false; ///< see cancellations.hpp
   link reply_to{};
+  trace_context trace{};   ///< of the turn that has sent it
+  bool is_failure = false; ///< a refusal for a client whose request has become a dead letter
+  std::string callback{};  ///< the timer of the callback that a client has used
+  bots::text_map headers{};
 };
 bytes encode_mail(const mail_content& what);
 mail_content decode_mail(bytes_view raw);

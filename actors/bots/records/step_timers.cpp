@@ -44,6 +44,23 @@ std::optional<stored_attempt> decode_attempt(const step_id& step, bytes_view pay
       in, stored_attempt{{{step.index, in.u64(), in.u32(), in.u64()}, in.u32(), in.as<wall_ms>()}, in.u8()});
 }
 
+bot_row_change step_note_row(std::string_view timer, const permalink& about, const step_note& note) {
+  auto raw = encode_origin({});
+  for (const auto* text : {&note.name, &note.error, &note.trace})
+    storage::append_field(raw, as_bytes(*text));
+  return {timer_origin_key(timer, {}), about, {false, std::move(raw)}};
+}
+
+step_note decode_step_note(bytes_view raw) {
+  storage::reader in{raw};
+  read_origin(in);
+  return {storage::text_field(in), storage::text_field(in), storage::text_field(in)};
+}
+
+step_note find_step_note(std::string_view timer, const row_scan& rows) {
+  return decode_step_note(find_row(timer_origin_key(timer, {}), rows).value_or(bytes{}));
+}
+
 void record_step_outcome(const bots::actor_mail& outcome, const permalink& about, bot_turn& turn) {
   auto raw = encode_origin({turn.now, {}});
   raw.push_back(outcome.kind == bots::mail_kind::refusal ? 1 : 0);

@@ -28,6 +28,15 @@ bot_timer attempt_timer(const step_id& step, const stored_attempt& attempt, wall
 /// Nothing: the payload is empty, as it is for a timer that was deleted.
 std::optional<stored_attempt> decode_attempt(const step_id& step, bytes_view payload);
 
+/// The origin row of an attempt timer, for operators. It is erased together with the journal.
+struct step_note {
+  std::string name{}, error{}, trace{}; ///< the last two are those of the previous attempt
+};
+inline constexpr std::size_t step_name_bytes_shown = 64;
+bot_row_change step_note_row(std::string_view timer, const permalink& about, const step_note& note);
+step_note decode_step_note(bytes_view raw);
+step_note find_step_note(std::string_view timer, const row_scan& rows);
+
 /// Adds the outcome timer and its row to the turn of an attempt timer.
 void record_step_outcome(const bots::actor_mail& outcome, const permalink& about, bot_turn& turn);
 /// The mail has no type if it was erased.

@@ -2,8 +2,10 @@
 
 #include "actor_rules.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/client_requests.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "actors/bots/scheduler/turn_spans.hpp"
 #include "invocation_rules.hpp"
 #include "schedule.hpp"
 #include "storage/retention/erasure.hpp"
@@ -75,7 +77,8 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
           .personal = content.personal,
           .due = content.due,
           .cancels = content.cancels,
-          .reply_to = content.reply_to};
+          .reply_to = content.reply_to,
+          .headers = std::move(content.headers)};
 }
 
 void answer_for_program(scheduler_context& context, const bots::actor_mail& answer, bot_turn& turn) {
@@ -154,8 +157,8 @@ public:
       if (const auto& timer = turn_.timers[at];
           set_later.insert(timer.name).second && value(timer.due) != 0 && !is_deadline_without_journal(timer.name))
         turn_.rows
-            .emplace_back(timer_origin_row(
-                timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name), result_.timers[at].repeat}))
+            .emplace_back(timer_origin_row(timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name),
+                                                   result_.timers[at].repeat, false, trace_of_timers()}))
             .about = about({});
     return std::nullopt;
   }
@@ -199,6 +202,13 @@ private:
 
   permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
 
+  /// Timers that set each other would make a trace without an end.
+  trace_context trace_of_timers() const {
+    const auto& cause = turn_.cause;
+    return cause.what == bot_cause::kind::timer && !is_timer_of_node(cause.timer) ? trace_context{}
+                                                                                  : turn_.trace_of_children();
+  }
+
   wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
 
   bool is_deadline_without_journal(std::string_view timer) const {
@@ -221,6 +231,8 @@ private:
     const auto place = is_later_member ? "member " + std::to_string(mail.call / bots::call_member_step)
                                        : std::to_string(sent_[name]++);
     content.id = extend_path(path(), name + "\n" + place);
+    content.trace = turn_.trace_of_children();
+    content.is_failure = turn_.span && of_.is_given_up() && is_call_of_client(mail.call);
     content.due = mail.due;
     content.cancels = mail.cancels;
     if (mail.cancels) { // no erasure may empty it, because it would then look like an answer
@@ -305,8 +317,11 @@ private:
     else if (value(wait.deadline) != 0)
       turn_.timers.push_back(
           {std::string{ask_timer}, delayed(wait.deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
-    for (const auto& wanted : result_.journal->steps)
+    for (const auto& wanted : result_.journal->steps) {
       turn_.timers.push_back(attempt_timer({invocation_id(), began, wanted.index}, {{wanted}}, context_.now.wall));
+      turn_.rows.push_back(
+          step_note_row(turn_.timers.back().name, journal_after_.about, {clean(wanted.name, step_name_bytes_shown)}));
+    }
   }
 
   scheduler_context& context_;
@@ -331,6 +346,7 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
                 {},
                 !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(),
                 read_open_work(txn, bot, user)};
+  out.status = read_invocation_status(txn, {bot, user});
   const std::string timer{out.deadline()};
   const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
   if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
@@ -420,13 +436,15 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
     return wrong;
   note_cancellation(context, queue, of.inputs->content.what, turn);
   if (of.is_given_up()) {
-    turn.pause = result.rule.pause.value_or(turn.pause);
+    turn.pause = result.rule.pause.value_or(turn.pause) && !(turn.span && turn.span->is_killed);
   } else {
     if (auto wrong =
             bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
       return wrong;
     if (result.state)
       turn.state = bot_memory{result.state->json, result.state->data};
+    if (turn.span)
+      turn.span->wait = wait_after(result);
     turn.seals = result.seals;
     writer.add_rows();
     if (auto excess = writer.add_journal())

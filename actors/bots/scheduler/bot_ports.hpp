@@ -9,7 +9,7 @@
 #include "signet/turn.hpp"
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/seal_rows.hpp"
-#include "storage/views/invocations.hpp"
+#include "storage/views/invocation_states.hpp"
 
 #include <optional>
 #include <string>
@@ -35,6 +35,7 @@ struct bot_party {
   bool answered = false;               ///< an answer waits for it
   storage::open_work work{};
   wall_ms calling_until{};             ///< when that timer is due
+  storage::invocation_status status{};
   /// The name of that timer.
   std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : legacy_deadline_timer; }
 };
@@ -45,6 +46,10 @@ struct cause_content {
   std::string timer_id{};
   bool follows_retry = false;   ///< see mail_content
   bool is_user_erased = false;
+  trace_context trace{};        ///< this and the next two: see mail_content
+  bool is_failure = false;
+  std::string callback{};
+  storage::invocation_phase letter{};  ///< of the dead letter that is tried again
 };
 
 struct run_bot_turn;
@@ -169,11 +174,12 @@ struct bot_drains {};
 struct bot_host_overdrawn { std::uint64_t host = 0; };
 /// A host for steps has reached a limit, or can no longer look up names.
 struct bot_host_outdated { std::uint64_t host = 0; };
+struct bot_step_progressed { std::uint64_t host = 0, id = 0; std::string text; };
 struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
                                bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
-                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked, bot_host_outdated>;
+                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked, bot_host_outdated, bot_step_progressed>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 
@@ -218,6 +224,8 @@ struct run_bot_turn {
 struct run_bot_step { std::uint64_t host = 0; bots::turn_request request; };
 /// Unless the results are durable, the run must end without acting further.
 struct answer_bot_checkpoint { std::uint64_t host = 0, id = 0; bool is_durable = false; };
+/// To the open connections of that person. `origin`: see trace_context.
+struct send_bot_progress { permalink to; link origin; std::string text; };
 /// For who watches the bot. May hold what its program says.
 struct tell_of_bot {
   std::string_view event;  ///< turn_failed, step_failed, dead_letter, outage, never_rests, deadlock, message_deleted
@@ -227,6 +235,6 @@ struct tell_of_bot {
 /// One at a time: another one is earlier, and replaces it. The tick may come before its time.
 struct wake_bot_at { steady_ms at{}; };
 using bot_order = std::variant<propose_for_bot, start_bot_host, stop_bot_host, check_bot_host, run_bot_turn, fetch_for_bot,
-                               tell_of_bot, wake_bot_at, answer_bot_checkpoint, run_bot_step>;
+                               tell_of_bot, wake_bot_at, answer_bot_checkpoint, run_bot_step, send_bot_progress>;
 
 } // namespace signet

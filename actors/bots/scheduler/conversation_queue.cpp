@@ -4,6 +4,7 @@
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/recurring_timers.hpp"
 #include "actors/bots/scheduler/signals.hpp"
+#include "actors/bots/scheduler/turn_spans.hpp"
 #include "storage/views/bots.hpp"
 
 #include <algorithm>
@@ -23,6 +24,7 @@ bot_turn begin_record_of(const bot_turn& turn) {
   record.seed = turn.seed;
   record.what = bot_turn::outcome::failed;
   record.marks = turn.marks;
+  record.span = turn.span;
   record.marks.journal = journal_change::begins;
   return record;
 }
@@ -79,11 +81,17 @@ void conversation_queue::look_again(bool same_release) {
   }
   for (const auto& each : ended())
     storage::move_on(conversations_.at(each.turn.user).ahead, each.turn);
-  for (auto& [user, each] : conversations_)
-    each.follow_orders(context_.reads.party(context_.standing.id, user).work);
+  std::vector<permalink> killed;
+  for (auto& [user, each] : conversations_) {
+    each.follow_orders(context_.reads.party(context_.standing.id, user));
+    if (each.party.status.killed != 0)
+      killed.push_back(user);
+  }
   cache_.clear(); // a cached handler would miss new settings, and keep what was erased
   reset_steps();
   finder_.search_all();
+  for (const auto& user : killed)
+    update(user);
   for (const auto& user : isolated) {
     find_or_load(user).isolate();
     update(user);
@@ -230,7 +238,9 @@ const bot_cause& conversation_queue::choose_task(const permalink& user, loaded_c
 }
 
 bool conversation_queue::is_aborted(const permalink& user, const loaded_conversation& what) const {
-  return what.ahead.attempts > 0 && find_row(abort_key(what.ahead.turn + 1), rows_of(user));
+  const auto& status = what.party.status;
+  const bool is_killed = status.killed != 0 && status.killed == status.turn.id;
+  return what.ahead.attempts > 0 && (is_killed || find_row(abort_key(what.ahead.turn + 1), rows_of(user)));
 }
 
 void conversation_queue::start_run(turn_in_progress& what, loaded_conversation& where) {
@@ -251,6 +261,7 @@ void conversation_queue::run_again(turn_in_progress what) {
 void conversation_queue::add_checkpoint(turn_in_progress& what, std::span<const bot_outside_call> results) {
   what.turn.marks.begun = true;
   auto record = begin_record_of(what.turn);
+  end_span(context_, record);
   if (what.checkpoints)
     record.rows = what.checkpoints->next_rows(what.turn, results);
   auto& where = conversations_.at(record.user);
@@ -263,6 +274,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   auto& where = conversations_.at(turn.user);
   assert(!where.state.is_running() && !where.state.is_queued());
   auto results = turn.outside;
+  end_span(context_, turn);
   if (auto final_checkpoints = checkpoints)
     final_checkpoints->move_results_to_rows(turn);
   if (context_.has_journals && turn.what != bot_turn::outcome::failed)
@@ -337,6 +349,8 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   turn.mail.clear();
   turn.rows.clear();
   turn.reads.clear();
+  if (turn.span)
+    turn.span->wait = invocation_state::none;
   turn.marks.journal = journal_change::unchanged;
   fail_turn({.turn = std::move(turn), .checkpoints = std::move(checkpoints)}, why);
 }

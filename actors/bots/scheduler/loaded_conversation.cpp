@@ -33,6 +33,8 @@ void loaded_conversation::follow_turn(const scheduler_context& context, const bo
   const bool was_stopped = ahead.letter != 0;
   storage::move_on(ahead, turn);
   follow_calls(context, turn);
+  if (context.has_checkpoints)
+    storage::follow_status(party.status, party.work, turn);
   if (!turn.is_begin_record())
     isolation = std::min(isolation, isolation_level::isolated);
   ++unwritten;
@@ -93,7 +95,8 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
   }
 }
 
-void loaded_conversation::follow_orders(const storage::open_work& stored) {
+void loaded_conversation::follow_orders(const bot_party& in_store) {
+  const auto& stored = in_store.work;
   auto& work = party.work;
   if (work.suspended && stored.suspended && stored.suspended->id == work.suspended->id && stored.suspended->moved) {
     work.suspended->release = stored.suspended->release;
@@ -101,8 +104,19 @@ void loaded_conversation::follow_orders(const storage::open_work& stored) {
   }
   if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
     work.begun = stored.begun;
-  if (ahead.cause == bot_cause{}) // its dead letter was dropped
+  auto& status = party.status;
+  // These were open before the cluster reached feature level 4.
+  if (work.suspended && !status.wait.is_open())
+    status.wait = in_store.status.wait;
+  if (is_bound() && !status.turn.is_open())
+    status.turn = in_store.status.turn;
+  const auto killed = in_store.status.killed;
+  if (std::exchange(status.killed, killed) != killed && killed != 0 && killed == status.turn.id && state.is_running())
+    state.end_run();
+  if (ahead.cause == bot_cause{}) { // its dead letter was dropped
     work.begun.reset();
+    storage::close_turn_phase(status);
+  }
 }
 
 } // namespace signet

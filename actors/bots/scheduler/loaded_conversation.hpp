@@ -82,7 +82,8 @@ struct loaded_conversation {
   /// Applies a turn or checkpoint that is not durable yet, as the store will.
   void follow_turn(const scheduler_context& context, const bot_turn& turn);
   /// Takes over what an operator has changed of the unfinished work. The rest is ahead of the store.
-  void follow_orders(const storage::open_work& stored);
+  /// The run of a killed turn no longer counts afterwards.
+  void follow_orders(const bot_party& in_store);
 
 private:
   void remove_tasks_of(const bot_turn& turn);

@@ -34,6 +34,7 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
         turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});
     } else {
       turn.what = bot_turn::outcome::failed;
+      turn.trace = turn.span ? report.trace : "";
       where.state.fail();
       // Programs without journals make their effects without saying so before.
       const bool has_acted = has_acted_outside(turn) ||
@@ -55,9 +56,9 @@ void retry_schedule::report_outage(const std::string& service, const tell_of_bot
   std::erase_if(outages_reported_,
                 [&](const auto& each) { return each.second + report_outage_every_ms <= context_.now.steady; });
   if (outages_reported_.size() < reported_outages_max && outages_reported_.emplace(service, context_.now.steady).second)
-    context_.orders.emplace_back(
-        tell_of_bot{"outage", failure.actor,
-                    "the service " + service + " is unavailable, and turns are waiting: " + failure.sentence});
+    context_.orders.emplace_back(tell_of_bot{
+        "outage", failure.actor,
+        "the service " + service + " is unavailable, and turns are waiting: " + failure.sentence, failure.trace});
 }
 
 void retry_schedule::schedule(const permalink& user, loaded_conversation& where, bool at_once) {

@@ -2,14 +2,16 @@
 from __future__ import annotations
 
 import re
+import sys
 from typing import Any, Callable, Iterable, TypeVar
 
 from .context import Context
+from .diagnostics import Run
 from .errors import LATE, Error, Lacking, Refused, describe
 from .invocation import Handler, Invocation
 from .journal import find_past
 from .outside import READ_ONLY
-from .protocol import HOUR_MS, Json
+from .protocol import CALLBACK_TIMER, HOUR_MS, Json
 from .serving import serve
 from .steps import Attempt
 from .witness import witness
@@ -19,6 +21,11 @@ Declared = TypeVar("Declared", bound=Handler)
 
 def _skip(c: Context) -> None:
     pass
+
+
+def _report_unhandled(c: Context) -> None:
+    if "signet:error_messages" in c._now.get("config", ()):
+        print(f"warning: no handler takes a message of type {c.message['type']!r}, so it was skipped", file=sys.stderr)
 
 
 def _raising(why: BaseException) -> Handler:
@@ -37,11 +44,14 @@ def _check_rule(rule: Json) -> None:
 class Kind:
     """The handlers of one kind of actors. `rule`: attempts, retry_ms (how long an outage is retried), pause (at a dead letter)."""
 
-    def __init__(self, open_to: Iterable[str] = (), **rule: Any) -> None:
+    def __init__(self, open_to: Iterable[str] = (), open_to_clients: Iterable[str] = (), **rule: Any) -> None:
         self._handlers: dict[str | None, tuple[Handler, Json]] = {}
         self._queries: dict[str, Handler] = {}
         _check_rule(rule)
         self._open_to, self._rule = {"", *([open_to] if isinstance(open_to, str) else open_to)}, rule
+        if isinstance(open_to_clients, bool):
+            raise TypeError('open_to_clients lists types and queries, as in open_to_clients=["Pay", "status"]')
+        self._open_to_clients = {open_to_clients} if isinstance(open_to_clients, str) else set(open_to_clients)
 
     def on(self, what: str | None, **rule: Any) -> Callable[[Declared], Declared]:
         """Declares the handler for the type of a message ("text", or that of an object), "message" for all other types,
@@ -78,6 +88,8 @@ class Kind:
     def _find_handler(self, request: Json) -> tuple[Handler, Json]:
         usual: Handler = _skip
         if "timer" in request:
+            if request["timer"]["name"].startswith(CALLBACK_TIMER):  # a callback has expired
+                return _skip, {}
             wanted = ["timer:" + request["timer"]["name"], "timer:"]
             usual = _raising(Error('this bot has no handler for that timer; declare one with on("timer:NAME")'))
         elif mail := request.get("mail"):
@@ -95,6 +107,7 @@ class Kind:
             wanted = ["online" if request["presence"]["online"] else "offline"]
         else:
             wanted = [request["message"]["type"], "message"]
+            usual = _report_unhandled
         return next((self._handlers[name] for name in wanted if name in self._handlers), (usual, {}))
 
 
@@ -105,17 +118,23 @@ class Bot(Kind):
     """
 
     def __init__(self, name: str, retry_ms: int | None = None, **manifest: Any) -> None:
-        super().__init__((), **({} if retry_ms is None else {"retry_ms": retry_ms}))
+        super().__init__((), (), **({} if retry_ms is None else {"retry_ms": retry_ms}))
         self.manifest: Json = {"name": name, **manifest}
         self._kinds: dict[str, Kind] = {}
         self._cached: dict[int, Invocation] = {}  # the suspended handlers that the node has asked this process to keep
 
-    def actor_kind(self, name: str, open_to: Iterable[str] = (), **rule: Any) -> Kind:
-        """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them."""
-        wanted = Kind(open_to, **rule)
+    def actor_kind(
+        self, name: str, open_to: Iterable[str] = (), *, open_to_clients: Iterable[str] = (), **rule: Any
+    ) -> Kind:
+        """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them.
+
+        `open_to_clients` names the types that every user of the bot may send them, and the queries that a gateway serves.
+        """
+        wanted = Kind(open_to, open_to_clients, **rule)
         kind = self._kinds.setdefault(name, wanted)
         if (open_to and wanted._open_to != kind._open_to) or not rule.items() <= kind._rule.items():
             raise ValueError(f"the kind {name} already has other options; give them all to its first actor_kind()")
+        kind._open_to_clients |= wanted._open_to_clients
         return kind
 
     def describe(self) -> Json:
@@ -125,6 +144,9 @@ class Bot(Kind):
             "actors": list(self._kinds),
             "last_word": bool(self._kinds) or None in self._handlers,
             "queries": [*self._queries, *of_kinds],
+            "open_to_clients": sorted(
+                f"{name}/{each}" for name, kind in self._kinds.items() for each in kind._open_to_clients
+            ),
         }
         return {**self.manifest, **{name: value for name, value in derived.items() if value}}
 
@@ -136,15 +158,19 @@ class Bot(Kind):
         """The result for one request, both as in the JSON protocol. Several threads may call it at once."""
         if "step" in request:
             attempt = self._prepare_step(request)
-            out = attempt if isinstance(attempt, dict) else attempt.run()
-        elif isinstance(kind := self._find_kind(request), dict):
-            out = kind
-        elif "query" in request:
-            out = self._run_query(kind, request)
+            out = attempt if isinstance(attempt, dict) else attempt.run(lambda progress: None)
         else:
-            past = find_past(request)
-            out = {} if past is None else self._run_handler(kind, past, request)
+            run = Run(request)
+            run.note_result(out := run.perform(lambda: self._run_turn(request)))
         return {"id": request["id"], **out}
+
+    def _run_turn(self, request: Json) -> Json:
+        if isinstance(kind := self._find_kind(request), dict):
+            return kind
+        if "query" in request:
+            return self._run_query(kind, request)
+        past = find_past(request)
+        return {} if past is None else self._run_handler(kind, past, request)
 
     def _find_kind(self, request: Json) -> Kind | Json:
         """The kind, or the result that reports its absence."""
@@ -195,6 +221,9 @@ class Bot(Kind):
 
     def _prepare_step(self, request: Json) -> Attempt | Json:
         """Replays the handler up to the step. If that fails, it returns the result."""
+        return Run(request).perform(lambda: self._replay_to_step(request))
+
+    def _replay_to_step(self, request: Json) -> Attempt | Json:
         if isinstance(kind := self._find_kind(request), dict):
             return kind
         past = find_past(request) or []
@@ -211,7 +240,7 @@ class Bot(Kind):
             )
         if "cache" in request:
             self._cached[request["cache"]["key"]] = invocation
-        return Attempt(invocation, step)
+        return Attempt(invocation, step, Run({**request, "user": invocation.c.request["user"]}))
 
     def _run_handler(self, kind: Kind, past: list[Json], request: Json) -> Json:
         if not (invocation := self._find_invocation(kind, past, request)):

@@ -2,14 +2,16 @@
 from __future__ import annotations
 
 import functools
+import hashlib
 import json
 from typing import Any, Callable, Container, Iterable
 
+from .diagnostics import current_run
 from .errors import Error, place_of_caller
 from .journal import find_past
 from .members import Member, StepFunction
 from .messages import Messages
-from .protocol import CALL_TIMER, HOUR_MS, Json, write_bytes
+from .protocol import CALL_TIMER, CALLBACK_TIMER, HOUR_MS, PROGRESS_BYTES_MAX, Json, write_bytes
 from .step_closures import bind_variables, check_takes_key
 from .steps import make_policy
 from .suspension import Suspension
@@ -37,6 +39,7 @@ class Context(Messages):
         self._is_resumable = False  # the node may ask this process to keep the suspended handler
         self._suspension: Suspension | None = None
         self._awaits_while_closing: int | None = None  # None until the suspended handler is closed
+        self._progress_senders: list[Callable[[str], None]] = []  # of the running steps
         super().__init__(request, name, now)
 
     def tell(
@@ -92,6 +95,29 @@ class Context(Messages):
         if not (isinstance(type, str) and type):
             raise Error('c.signal takes the type of a mail, as in c.signal("Decide")')
         return Call(self, Member(signal=type))
+
+    def callback(self, type: str, expires_in_ms: float = 7 * 24 * HOUR_MS) -> str:
+        """A secret URL that works once, while this invocation runs. `c.signal(type)` gives the JSON value that is posted to it."""
+        if not self.actor:
+            raise Error("only an actor receives callbacks; in a conversation, call an actor that creates one")
+        if not (isinstance(type, str) and 0 < len(type.encode()) <= 128 and type.isprintable()):
+            raise Error('c.callback takes the type of a signal, as in c.callback("Decide")')
+        secret = hashlib.sha256(f"callback {self.request['seed']} {len(self._timers)}".encode())
+        token = self.request["user"] + secret.hexdigest()[:32]
+        timer = CALLBACK_TIMER + hashlib.sha256(token.encode()).hexdigest()[:32]
+        self.remind(timer, expires_in_ms, f"{self.request['number']} {type}")
+        return f"{self.config('callback_url').rstrip('/')}/{token}"
+
+    def progress(self, text: str) -> None:
+        """In the function of a step: sends a text to the user's open connections. It is not stored, and can be lost."""
+        if "step" not in self._now:
+            raise Error("c.progress works only in the function of a step; use c.run, or send a message")
+        if not isinstance(text, str) or len(encoded := text.encode(errors="replace")) > PROGRESS_BYTES_MAX:
+            raise Error(f"c.progress takes a text of at most {PROGRESS_BYTES_MAX} bytes")
+        # A shared thread or task has no run, or that of another user's step.
+        run, running = current_run.get(), list(self._progress_senders)
+        if running:
+            next((each for each in running if run and each is run.send_progress), running[-1])(encoded.decode())
 
     def ask(self, question: str, type: str = "text", fields: Iterable[Json] = ()) -> Wait:
         """Sends a question to the person. `await` gives their next text, or their next object of this `type`.

@@ -1,6 +1,7 @@
 """The ways in which a handler ends early."""
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import re
@@ -8,6 +9,9 @@ import sys
 import traceback
 import types
 
+from .diagnostics import current_run
+
+MESSAGE_CHARACTERS_MAX = 500
 LATE, CANCELLED = "There was no answer in time.", "The invocation was cancelled."
 NO_ASYNCIO = "a handler has no asyncio event loop; use c.sleep, c.all or c.first, or pass an async function to c.run"
 NOT_AWAITABLE = "only async functions and waits, such as c.run, c.call and c.sleep, can be awaited; remove this await"
@@ -37,8 +41,12 @@ class Lacking(BaseException):
 
 
 def describe(why: BaseException) -> dict[str, str]:
-    """Exceptions other than Error may quote a message, so only their type and place are recorded."""
+    """Exceptions other than Error may quote a message, so only their type and place are recorded in production."""
     place = "".join(f"{at.filename}:{at.lineno} in {at.name}\n" for at in traceback.extract_tb(why.__traceback__))
+    if (run := current_run.get()) and run.is_verbose and not isinstance(why, Error):
+        with contextlib.suppress(Exception):  # its __str__ may fail
+            message = " ".join(str(why)[:MESSAGE_CHARACTERS_MAX].split()).encode(errors="replace").decode()
+            place = f"message: {message}\n{place}" if message else place
     return {"error": str(why) if isinstance(why, Error) else type(why).__name__ + _advice_for(why), "trace": place}
 
 

@@ -10,6 +10,7 @@ from typing import Any, Callable
 
 from .context import Context
 from .coroutines import watch_unawaited
+from .diagnostics import Run, follow
 from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .journal import join_state, split_state
 from .members import StepFunction
@@ -91,8 +92,10 @@ class Invocation:
         c.state, c._awaits_while_closing = state, 0
         c._lacking = {"begin": True}  # no effect runs, and no row is read
         running, self._running = self._running, None
+        closing = Run({})
+        closing.context = c
         with watch_unawaited(), contextlib.suppress(Exception, Refused, Lacking):
-            running.close()
+            closing.perform(running.close)
 
     def _start(self) -> bool:
         self._has_started = True
@@ -105,6 +108,7 @@ class Invocation:
 
     def _run(self, turns: list[Json]) -> bool:
         """True: the handler waits."""
+        follow(self.c)
         waits, turns = (True, turns) if self._has_started else (self._start(), turns[1:])
         for request in turns:
             if not waits:

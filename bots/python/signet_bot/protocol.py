@@ -9,6 +9,8 @@ from .errors import Error
 Json = dict[str, Any]
 
 CALL_TIMER = "signet:call"
+CALLBACK_TIMER = "signet:callback "
+PROGRESS_BYTES_MAX = 4096
 CONTRACT_OF_JOURNALS = 3
 HOUR_MS = 3_600_000
 WAITS_MAX = 100

@@ -1,6 +1,7 @@
 """Runs each step on a thread, and reuses the threads."""
 from __future__ import annotations
 
+import functools
 import queue
 import threading
 from typing import Callable
@@ -33,11 +34,14 @@ class StepThreads:
         if attempt := self._running.get(id):
             attempt.stop()
 
+    def _send_progress(self, id: int, text: str) -> None:
+        self._write({"id": id, "progress": text})
+
     def _work(self) -> None:
         while True:
             id = self._waiting.get()
             try:
-                result = self._running[id].run()
+                result = self._running[id].run(functools.partial(self._send_progress, id))
             except Exception as why:  # such as a MemoryError while the result is encoded
                 result = describe(why)
             del self._running[id]

@@ -8,8 +8,9 @@ import json
 import os
 import sys
 import threading
-from typing import TYPE_CHECKING, Any, Awaitable
+from typing import TYPE_CHECKING, Any, Awaitable, Callable
 
+from .diagnostics import Run
 from .errors import CallFailed, Error, Lacking, Refused, describe
 from .members import StepFunction
 from .protocol import HOUR_MS, STEP_SENDER, Json, read_bytes, write_bytes
@@ -75,14 +76,23 @@ def _encode(result: Any) -> Json:
 class Attempt:
     """One run of the function. It holds the invocation, so that the handler is not closed meanwhile."""
 
-    def __init__(self, invocation: Invocation, step: StepFunction) -> None:
-        self._invocation, self._step = invocation, step
+    def __init__(self, invocation: Invocation, step: StepFunction, run: Run) -> None:
+        self._invocation, self._step, self._run = invocation, step, run
         self._task: Any = None
         self._is_stopped = False
         self._should_wake = threading.Event()
 
-    def run(self) -> Json:
+    def run(self, send_progress: Callable[[str], None]) -> Json:
         """Blocks until the function has ended."""
+        running = self._invocation.c._progress_senders
+        self._run.send_progress = send_progress
+        running.append(send_progress)
+        try:
+            return self._run.perform(self._find_result)
+        finally:
+            running.remove(send_progress)
+
+    def _find_result(self) -> Json:
         c, rule = self._invocation.c, {"outage": self._step.name}
         before = c._summarise_changes()
         try:

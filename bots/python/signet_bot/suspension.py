@@ -72,7 +72,7 @@ class Suspension:
                 self._calls[address_of(each.mail), each.mail["call"]] = each
             elif step := each.step:
                 step.key = c._key(f"{STEP_SENDER}{next(counts['step', step.name])}/{step.name}")
-                self._unstarted_steps.append({"index": index, **step.policy})
+                self._unstarted_steps.append({"index": index, "name": step.name, **step.policy})
             elif each.signal:
                 self._signals.setdefault(each.signal, []).append(each)
         c._is_resumable |= bool(self._is_large or self._unstarted_steps or self._signals)

@@ -96,6 +96,10 @@ class Turn:
         except UnicodeDecodeError:
             self.refuse("What you have sent is no text.")
 
+    def header(self, name: str) -> str:
+        """An HTTP header that a hook has passed on with the request, or else an empty text."""
+        return (self.mail or {}).get("headers", {}).get(name.lower(), "")
+
     def table(self, name: str) -> Table:
         return Table(self, name)
 

@@ -10,6 +10,7 @@ import signet_bot
 from signet_bot import CALL_TIMER
 from signet_bot.schedules import next_run
 
+from .client_requests import as_message, is_response
 from .records import Conversation, Invocation, Json, Letter, Task, id_of
 
 CANCELLATION: Json = {"kind": "refusal", "cancelled": True, "type": "text", "text": "The invocation was cancelled."}
@@ -142,6 +143,8 @@ class Mailboxes:
         to = self._at(mail.get("bot") or where.bot, mail["actor"])
         sender = {"bot": where.bot if mail.get("bot") else "", "actor": where.name}
         came: Json = {"kind": "tell", **mail, **sender, "id": str(next(self._count))}
+        if is_response(came):
+            return self._send(where, to.name.removeprefix("user/"), as_message(came))
         if came["kind"] == "cancel":
             return self._cancel_work(to, self._add_task(to, {"mail": {**came, **CANCELLATION}}))
         if came["kind"] == "call" and (deadlock := self._find_deadlock(where, to)):

@@ -6,8 +6,10 @@ import json
 from typing import TYPE_CHECKING, Any
 
 import signet_bot
+from signet_bot.protocol import NO_DEADLINE
 
-from .records import Json, id_of
+from .client_requests import CLIENT_CALL, take_callback
+from .records import Conversation, Json, id_of
 
 if TYPE_CHECKING:
     from .world import World
@@ -32,6 +34,26 @@ class Person:
         file, metadata = hashlib.sha256(content).hexdigest(), {"name": name, "size": len(content)}
         self._world._file(file).write_bytes(content)
         self._world._deliver(self._bot, self.id, {"type": "signet.file", "file": file, "text": json.dumps(metadata)})
+
+    def requests(self, actor: Any, what: Any, type: str = "text", headers: dict[str, str] | None = None) -> None:
+        """Sends a request to "KIND/KEY", as a gateway does. Bytes are sent unchanged. `got` gives the response."""
+        where = self._world._find(actor, self._bot)
+        kind = where.name.partition("/")[0]
+        if f"{kind}/{type}" not in self._world._bots[where.bot].describe().get("open_to_clients", ()):
+            raise AssertionError(f'bot {where.bot} has no kind "{kind}" that lists "{type}" in open_to_clients')
+        call = {"kind": "call", "call": CLIENT_CALL + next(self._world._count), "deadline_ms": NO_DEADLINE}
+        self._post(where, what, type, **call, headers={name.lower(): text for name, text in (headers or {}).items()})
+
+    def uses_callback(self, url: str, what: Any) -> None:
+        """Posts a JSON value to a URL from `c.callback`."""
+        self._world.settle()
+        where, type = take_callback(self._world._conversations.values(), url, self._world.now_ms)
+        self._post(where, what, type)
+
+    def _post(self, to: Conversation, what: Any, type: str, **fields: Any) -> None:
+        body = what if type == "text" or isinstance(what, bytes) else json.dumps(what)
+        mail = {"actor": to.name, "about": self.id, "type": type, **signet_bot._write_bytes(body, "text"), **fields}
+        self._world._post(self._world._at(to.bot, "user/" + self.id), mail)
 
     def query(self, name: str, actor: Any = None, text: str = "") -> Any:
         """Like World.query, as this person. Without an actor, it asks the person's own conversation."""

@@ -44,7 +44,7 @@ class Programs(Mailboxes):
             "now_ms": self.now_ms,
             "seed": self._draw.randbytes(32).hex(),
             "state": where.state,
-            "config": {**self.config, "signet:files": self._files},
+            "config": {**self.config, "signet:files": self._files, "signet:error_messages": "true"},
             "ranges": [],
             **({"user": where.name[5:]} if is_user else {"user": id_of(where.name), "actor": where.name}),
         }

@@ -1,10 +1,12 @@
 #include "program/serve.hpp"
 
+#include "program/filtered_streams.hpp"
 #include "program/last_words.hpp"
 #include "program/node_sockets.hpp"
 #include "program/step_threads.hpp"
 #include "signet/turn_json.hpp"
 #include "signet/witness.hpp"
+#include "step_rules.hpp"
 
 #include <malloc.h>
 #include <pthread.h>
@@ -78,7 +80,9 @@ private:
     if (request.stop)
       steps_.stop(request.id);
     else
-      steps_.start(request.id, handlers_.prepare_step(program_, request, {}));
+      steps_.start(request.id, handlers_.prepare_step(program_, request, {}, [this, id = request.id](std::string_view text) {
+        answer(progress_line(id, text));
+      }));
   }
   std::optional<turn_request> read_next() {
     if (closed_)
@@ -131,6 +135,7 @@ private:
 } // namespace
 
 void serve(const program& of, int in, int out, std::optional<std::uint64_t> disguise) {
+  const filtered_streams prints;
   desk shared{of, in, out, disguise};
   std::vector<std::jthread> others;
   if (of.manifest().parallel > 1)

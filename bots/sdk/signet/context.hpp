@@ -161,6 +161,8 @@ public:
   typename T::Reader object() {
     return received(type_of<T>()).template read<T>();
   }
+  /// An HTTP header that a hook has passed on with the request, or else an empty text.
+  std::string header(std::string_view name) const;
   /// The timer that is due; throws error if there is none.
   const timer_fired& timer() const;
   /// The seal that is there; throws error if there is none.
@@ -276,6 +278,10 @@ public:
     prepare_signal(type);
     return call_answer<>{*this};
   }
+  /// A secret URL that works once, while this invocation runs. signal(type) gives the JSON that is posted to it.
+  std::string callback(std::string_view type, milliseconds expires_in = std::chrono::days{7});
+  /// On the thread of a step: sends a text to the user's open connections. It is not stored, and can be lost.
+  void progress(std::string_view text) const;
   /// Tells each of these actors, over as many turns as that takes. It cannot have a timeout.
   wait_group<void> tell_many(std::string_view kind, std::vector<typed_key> keys, const parcel& what);
   /// The same for the keys of a table.

@@ -111,6 +111,7 @@ struct message_sealed {
   std::string seal;  ///< JSON text (docs/protocol.md, Seals): whoever has it can check it, offline, and needs to ask nobody
   bool operator==(const message_sealed&) const = default;
 };
+using text_map = std::map<std::string, std::string, std::less<>>;
 enum class mail_kind : std::uint8_t { tell, call, answer, refusal };
 /// From one actor to another. `bot` and `actor` name the other one.
 struct actor_mail {
@@ -127,6 +128,7 @@ struct actor_mail {
   wall_ms due{};           ///< of a tell that is sent: it is not handled before this time
   bool cancels = false;    ///< of a refusal: it cancels work of the receiver. `call` names one call; 0: all
   signet::link reply_to{}; ///< the message of `about` that has caused the work
+  text_map headers{};      ///< of a request that has come through a hook; names in lower case
   bool answers() const { return kind >= mail_kind::answer; }
   bool operator==(const actor_mail&) const = default;
 
@@ -156,7 +158,6 @@ struct rows_wanted {
   bool operator==(const rows_wanted&) const = default;
 };
 
-using text_map = std::map<std::string, std::string, std::less<>>;
 struct http_request {
   std::string url;
   std::string method = "GET";
@@ -213,6 +214,7 @@ struct step_wanted {
   std::uint64_t timeout_ms = 600'000;  ///< of one attempt
   std::uint32_t attempts = 0;          ///< 0: any number
   std::uint64_t retry_ms = 0;          ///< from the first failure. 0: 12 hours, or any time if `attempts` is set
+  std::string name{};                  ///< for the operator
   bool operator==(const step_wanted&) const = default;
 };
 /// What becomes of the suspended invocation. A turn that is given a journal must say it.
@@ -337,6 +339,7 @@ struct program_manifest {
   bool last_word = false;              ///< it is asked once more when a cause is given up
   bool wants_signatures = false;
   std::vector<std::string> queries{};  ///< NAME or KIND/NAME. Nodes before feature level 3 refuse them
+  std::vector<std::string> open_to_clients{};  ///< KIND/TYPE or KIND/QUERY. Nodes before feature level 4 refuse them
   /// Nodes of the first release refuse it then.
   bool is_of_actors() const { return !actors.empty() || last_word || wants_signatures; }
   bool operator==(const program_manifest&) const = default;

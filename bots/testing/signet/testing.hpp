@@ -53,6 +53,7 @@ struct dead_letter {
   bots::turn_cause cause;
   std::string error;           ///< of the last attempt
   std::uint32_t attempts = 0;  ///< all of them, those of retry() included
+  std::string trace{};         ///< the message of the exception, if `error` only names its type
 };
 
 class node;

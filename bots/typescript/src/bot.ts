@@ -1,4 +1,5 @@
 import { splitOnce } from './bytes.js'
+import { Diagnostics } from './diagnostics.js'
 import { BotError } from './errors.js'
 import { Invocations } from './invocations.js'
 import { Kind, RETRY_OPTIONS, type KindOptions, type RetryOptions } from './kind.js'
@@ -27,7 +28,7 @@ const BOT_OPTIONS = ['version', 'parallel', 'timeout', 'memoryMib', 'network', '
 export interface Program {
   readonly name: string
   describe(): Manifest
-  turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult>
+  turn(request: TurnRequest, signal?: AbortSignal, sendProgress?: (text: string) => void): Promise<TurnResult>
 }
 
 /** A bot. Its own handlers serve conversations, and `State` is what it remembers for each person. */
@@ -65,6 +66,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
   describe(): Manifest {
     const { events, queries, hasDeadLetterHandler } = this.declared
     const ofKinds = [...this.#kinds].flatMap(([name, kind]) => kind.declared.queries.map((query) => `${name}/${query}`))
+    const open = [...this.#kinds].flatMap(([name, kind]) => kind.openToClients.map((each) => `${name}/${each}`))
     const options = this.#options
     return {
       name: this.name,
@@ -79,12 +81,17 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
       wants_presence: events.includes('online') || events.includes('offline'),
       last_word: hasDeadLetterHandler || this.#kinds.size > 0,
       actors: [...this.#kinds.keys()],
+      ...(open.length > 0 && { open_to_clients: open }),
       queries: queries.length + ofKinds.length > 0 ? [...queries, ...ofKinds] : undefined
     }
   }
 
   /** Runs a turn of the JSON protocol, or a step that `signal` can stop. The result lacks only the `id`. */
-  async turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult> {
+  turn(request: TurnRequest, signal?: AbortSignal, sendProgress?: (text: string) => void): Promise<TurnResult> {
+    return new Diagnostics(request, sendProgress).perform(() => this.#turn(request, signal))
+  }
+
+  async #turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult> {
     if ((request.contract ?? 1) < CONTRACT)
       return { error: 'a TypeScript bot needs release 0.3.0 on every node; finish the upgrade' }
     const kindName = request.actor && splitOnce(request.actor, '/')[0]

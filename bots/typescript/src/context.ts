@@ -1,5 +1,7 @@
 import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from './attachments.js'
 import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
+import { createCallback } from './callbacks.js'
+import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
 import type { Execution } from './execution.js'
 import { decodeKey, type Key } from './keys.js'
@@ -10,11 +12,13 @@ import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 import { findSetting } from './recorded-settings.js'
+import { PROGRESS_BYTES_MAX } from './protocol.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { checkSchedule } from './schedule.js'
 import { makePolicy, type StepOptions } from './step-function.js'
 import { Table } from './table.js'
 import { tellMany, type Keys } from './tell-many.js'
+import { toUnicode } from './unicode.js'
 import { toMilliseconds } from './values.js'
 import { Call, Wait, type Results } from './wait.js'
 
@@ -110,6 +114,11 @@ export class Context<State = unknown> {
     } catch {
       return this.refuse(`What you have sent as ${(this.message ?? this.mail)?.type ?? 'JSON'} cannot be read.`)
     }
+  }
+
+  /** An HTTP header that a hook has passed on with the request, or else an empty text. */
+  header(name: string): string {
+    return Object.entries(this.mail?.headers ?? {}).find(([each]) => each === name.toLowerCase())?.[1] ?? ''
   }
 
   // State and other inputs
@@ -319,6 +328,25 @@ export class Context<State = unknown> {
     if (typeof type !== 'string' || !type)
       throw new BotError("c.signal takes the type of a mail, as in c.signal('Decide')")
     return new Call(this.#execution, new Member(Infinity, { signal: type }))
+  }
+
+  /** A secret URL that works once, while this invocation runs. `c.signal(type)` gives the JSON value that is posted to it. */
+  callback(type: string, expiresIn = 7 * DAY): string {
+    const token = createCallback(this.#execution, type, toMilliseconds(expiresIn))
+    return `${this.config('callback_url').replace(/\/+$/, '')}/${token}`
+  }
+
+  /** In the function of a step: sends a text to the user's open connections. It is not stored, and can be lost. */
+  progress(text: string): void {
+    if (this.#execution.now.step === undefined)
+      throw new BotError('c.progress works only in the function of a step; use c.run, or send a message')
+    if (typeof text !== 'string' || Buffer.byteLength(text) > PROGRESS_BYTES_MAX)
+      throw new BotError(`c.progress takes a text of at most ${PROGRESS_BYTES_MAX} bytes`)
+    // A shared connection can call back in the asynchronous context of another user's step.
+    const diagnostics = Diagnostics.current
+    const running = this.#execution.runningSteps
+    const own = diagnostics?.handler === this.#execution ? diagnostics : [...running].at(-1)
+    own?.sendProgress?.(toUnicode(text))
   }
 
   /** A durable sleep. The actor handles nothing else meanwhile. */

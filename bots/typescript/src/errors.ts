@@ -1,3 +1,4 @@
+import { Diagnostics } from './diagnostics.js'
 import { toUnicode } from './unicode.js'
 
 /** Fails a turn. The message is stored for the operator, so it must not quote what a user wrote. */
@@ -46,13 +47,15 @@ function describeType(error: Error): string {
   return error.constructor.name
 }
 
-/** The message of any error other than a BotError may quote a user, so only its type and its stack are reported. */
+/** The message of any error other than a BotError may quote a user, so it is not reported in production. */
 export function describeError(error: unknown): { error: string; trace: string } {
   if (!(error instanceof Error)) return { error: `a thrown ${typeof error}`, trace: '' }
   const stack = String(error.stack)
   const frames = stack.slice(stack.indexOf(error.message) + error.message.length).match(/(?<=^ {4}at ).*/gm) ?? []
+  const isShown = Diagnostics.current?.isVerbose && error.message && !(error instanceof BotError)
+  const message = isShown ? [`message: ${toUnicode(String(error.message).slice(0, 500)).replace(/\s+/g, ' ')}`] : []
   return {
     error: error instanceof BotError ? toUnicode(error.message) : describeType(error),
-    trace: frames.join('\n')
+    trace: [...message, ...frames].join('\n')
   }
 }

@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
 import { Checkpoints } from './checkpoints.js'
+import { Diagnostics } from './diagnostics.js'
 import { EarlierStates } from './earlier-states.js'
 import { EffectScope } from './effect-scope.js'
 import { BotError, CallFailed, describeError } from './errors.js'
@@ -56,6 +57,7 @@ export class Execution {
   isResumable = false
   turnsSeen = 1
   readonly unawaited = new Set<object>()
+  readonly runningSteps = new Set<Diagnostics | undefined>()
   readonly earlierStates = new EarlierStates()
 
   #past: PastTurn[]
@@ -110,6 +112,15 @@ export class Execution {
     return (this.#effectScope ?? this.step).state
   }
 
+  get isInEffect(): boolean {
+    return this.#effectScope !== undefined
+  }
+
+  /** Whether another run executes the same code as part of a turn. */
+  get isRepeating(): boolean {
+    return this.replayed !== undefined || this.#outcome?.kind === 'demands'
+  }
+
   get #effectScope(): EffectScope | undefined {
     const running = runningEffect.getStore()
     return running?.execution === this ? running.scope : undefined
@@ -156,9 +167,11 @@ export class Execution {
   /** Runs the function of a step, and throws if that has used the context. */
   async isolate(work: () => unknown): Promise<PromiseSettledResult<unknown>> {
     const scope = new EffectScope(this.step)
+    this.runningSteps.add(Diagnostics.current)
     const [ended] = await Promise.allSettled([
       runningEffect.run({ execution: this, scope }, async () => scope.start(work))
     ])
+    this.runningSteps.delete(Diagnostics.current)
     if (scope.hasUsedContext || scope.hasChangedState) throw new BotError(CONTEXT_IN_STEP)
     return ended
   }

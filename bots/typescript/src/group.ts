@@ -53,7 +53,7 @@ export class Group {
       if (signal && !this.#signals.get(signal)?.push(member)) this.#signals.set(signal, [member])
       if (!step) continue
       step.key = idempotencyKey(start, `${STEP_SENDER}${countUp(counts, step.name)}/${step.name}`)
-      this.#unstartedSteps.push({ index, ...step.policy })
+      this.#unstartedSteps.push({ index, name: step.name, ...step.policy })
     }
     this.#calls = new GroupCalls(plan.members, start.number + (plan.mode === 'first' ? RACING : 0))
     this.#byDeadline = [...plan.members].sort((left, right) => left.due - right.due).reverse()

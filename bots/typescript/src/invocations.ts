@@ -1,5 +1,6 @@
 // Runs turns and steps, and keeps the suspended handlers that the node has asked this process to cache.
 import { Context } from './context.js'
+import { Diagnostics } from './diagnostics.js'
 import { Execution, type Outcome } from './execution.js'
 import { readJournal } from './journal.js'
 import type { Kind, RetryOptions } from './kind.js'
@@ -64,10 +65,11 @@ export class Invocations {
     if (request.cache?.from && !cached) return undefined
     const first = cached?.execution.cause ?? past[0]?.request ?? request
     const now = request.step === undefined ? request : { ...request, bot: first.bot, user: first.user }
-    if (cached) return { ...cached, outcome: await cached.execution.resume(now, past) }
-    const { handler, rule, place } = kind.route(first, now, this.#options)
     const { events, openTo } = kind.declared
-    const execution = new Execution(this.#botName, now, past, events, openTo)
+    const execution = cached?.execution ?? new Execution(this.#botName, now, past, events, openTo)
+    if (Diagnostics.current) Diagnostics.current.handler = execution
+    if (cached) return { ...cached, outcome: await execution.resume(now, past) }
+    const { handler, rule, place } = kind.route(first, now, this.#options)
     return { execution, rule, place, outcome: await execution.run(() => handler(new Context(execution))) }
   }
 

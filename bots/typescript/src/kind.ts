@@ -1,8 +1,9 @@
 import { isGeneratorFunction } from 'node:util/types'
 import type { Context, QueryContext } from './context.js'
+import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
 import { checkOptions } from './options.js'
-import { LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
+import { CALLBACK_TIMER, LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
 import { checkName } from './table.js'
 
 /** A handler may be async. It answers a call with `c.reply`; returning a value instead fails the turn. */
@@ -24,6 +25,8 @@ export const RETRY_OPTIONS = ['attempts', 'retryFor', 'pause']
 export interface KindOptions extends RetryOptions {
   /** The other bots that may tell and call these actors. */
   openTo?: readonly string[]
+  /** The types that every user of the bot may send to these actors, and the queries that a gateway serves. */
+  openToClients?: readonly string[]
 }
 
 interface Route<State> {
@@ -34,6 +37,11 @@ interface Route<State> {
 }
 
 const skip = { handler: (): void => {} }
+
+function reportUnhandled(type: string): void {
+  if (Diagnostics.current?.isVerbose)
+    console.warn(`warning: no handler takes a message of type '${type}', so it was skipped`)
+}
 
 function failWith(message: string): { handler: () => never } {
   return {
@@ -57,8 +65,10 @@ export class Kind<State = unknown> {
 
   /** @internal */
   constructor(options: KindOptions) {
-    checkOptions(options, ['openTo', ...RETRY_OPTIONS], 'a kind')
+    checkOptions(options, ['openTo', 'openToClients', ...RETRY_OPTIONS], 'a kind')
     if (!Array.isArray(options.openTo ?? [])) throw new BotError('openTo must be an array of the names of bots')
+    if (!Array.isArray(options.openToClients ?? []))
+      throw new BotError('openToClients must be an array of types and queries')
     this.#options = options
   }
 
@@ -102,6 +112,11 @@ export class Kind<State = unknown> {
     }
   }
 
+  /** @internal */
+  get openToClients(): readonly string[] {
+    return this.#options.openToClients ?? []
+  }
+
   /** @internal `first` is the turn that started the invocation. */
   route(first: TurnRequest, now: TurnRequest, ofBot: RetryOptions): Route<State> & { rule: FailureRule } {
     const { handler, options, place } = this.#find(first)
@@ -118,9 +133,11 @@ export class Kind<State = unknown> {
     const routes = this.#routes
     if (query) return { handler: this.#queries.get(query) ?? failWith(`there is no query ${query}`).handler }
     if (mail) return this.#findForMail(mail, now_ms)
-    if (message) return routes.get(message.type) ?? routes.get('message') ?? skip
+    if (message)
+      return routes.get(message.type) ?? routes.get('message') ?? { handler: () => reportUnhandled(message.type) }
     if (presence) return routes.get(presence.online ? 'online' : 'offline') ?? skip
     if (!timer) return routes.get('sealed') ?? skip
+    if (timer.name.startsWith(CALLBACK_TIMER)) return skip // A callback has expired.
     return (
       routes.get(`timer:${timer.name}`) ?? routes.get('timer:') ?? failWith('this bot has no handler for that timer')
     )

@@ -2,6 +2,8 @@
 
 export const CONTRACT = 3
 export const DEADLINE_TIMER = 'signet:call'
+export const CALLBACK_TIMER = 'signet:callback '
+export const PROGRESS_BYTES_MAX = 4096
 export const AWAITS_GROUP = 'signet:wait'
 export const WAITS_MAX = 100
 /** Of c.all, which starts them over several turns. */
@@ -67,6 +69,7 @@ export interface Mail extends Content {
   deadline_ms?: number
   due_ms?: number
   cancelled?: boolean
+  headers?: Record<string, string>
   id?: string
 }
 
@@ -177,6 +180,7 @@ export interface StepPolicy {
 
 export interface WantedStep extends StepPolicy {
   index: number
+  name: string
 }
 
 export interface Suspension {
@@ -237,6 +241,7 @@ export interface Manifest {
   last_word?: boolean
   actors?: string[]
   queries?: string[]
+  open_to_clients?: string[]
 }
 
 /** The other end of the mail, as BOT/KIND/KEY. */

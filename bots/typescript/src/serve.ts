@@ -23,9 +23,12 @@ export async function serve(program: Program): Promise<never> {
     await answerRequests(async (request) => {
       if (request.stop) return steps.get(request.id)?.abort()
       if (request.step !== undefined) steps.set(request.id, new AbortController())
+      const sendProgress = (progress: string): void => {
+        if (steps.has(request.id)) void writeLine({ id: request.id, progress })
+      }
       const result = await (isWitnessed
         ? witnessTurn(program, request)
-        : program.turn(request, steps.get(request.id)?.signal))
+        : program.turn(request, steps.get(request.id)?.signal, sendProgress))
       steps.delete(request.id)
       await writeLine({ id: request.id, ...result })
     })

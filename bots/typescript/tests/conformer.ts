@@ -12,7 +12,7 @@ export function makeConformer(release: string): Bot<Notes> {
   })
   const run = (c: Context<Notes>) => runScript(c, release, c.text)
   const runTyped = (c: Context<Notes>) => runScript(c, release, c.object<Notes>().text)
-  const box = bot.actorKind<Notes>('box', { openTo: [isPartner ? 'conformer' : 'partner'] })
+  const box = bot.actorKind<Notes>('box', { openTo: [isPartner ? 'conformer' : 'partner'], openToClients: ['text'] })
   box.on('text', run).on('timer:', run).on('Notes', runTyped)
   bot.on('text', run)
   // The suite checks that the SDK also stops a query that evades its type.

@@ -10,7 +10,7 @@ import { readLine } from './values.js'
 import { Watch, silenceMsMax } from './watch.js'
 
 /** The topics that speak JSON. */
-const desks = ['readers', 'signal', 'file', 'object', 'account', 'query']
+const desks = ['readers', 'signal', 'file', 'object', 'account', 'query', 'progress']
 /** All that an application in the background sends. */
 const keepAliveS = 240
 const busyMs = 200

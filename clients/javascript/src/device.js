@@ -119,7 +119,8 @@ export class Device {
     seal: (payload) => this.sender.prover.take(payload),
     identity: (payload) => this.directory.take(payload),
     inbox: (payload) => this.inbox.take(payload),
-    signal: (signal) => this.signals.take(signal)
+    signal: (signal) => this.signals.take(signal),
+    progress: ({ bot, reply_to: replyTo, text }) => this.emit('progress', { bot, replyTo, text })
   }
 
   /** @param {string} event @param {unknown[]} values */

@@ -11,6 +11,7 @@ const names = [
   'device',
   'healed',
   'signal',
+  'progress',
   'sent',
   'mark',
   'deleted',

@@ -239,6 +239,8 @@ export interface Events {
   /** This store was behind what it had sent, as after a restore, and has caught up with the cluster. */
   healed: (lane: { to: string }) => void
   signal: (signal: { from: string, device: string, type: string, text: string }) => void
+  /** From a running step of a bot. It is not signed or stored, and can be lost. `replyTo` is the link of your message. */
+  progress: (progress: { bot: string, replyTo: string, text: string }) => void
   /** For messengers: a message of yours, from any device, has entered the history. */
   sent: (message: Message) => void
   mark: (mark: Mark & { link: string, chat: string }) => void

@@ -1,12 +1,17 @@
 // Mail between actors: delivery, deadlocks and cancellation.
 import { splitOnce } from '../bytes.js'
 import { CANCELLED_SENTENCE, addressOf, isAnswer, type Mail } from '../protocol.js'
+import { asMessage, isResponse } from './client-requests.js'
 import type { Cluster } from './cluster.js'
 import { eraseFromMail } from './erasure.js'
 import type { Actor, Task } from './model.js'
 
 export function post(cluster: Cluster, sender: Actor, mail: Mail, isOptional = false): void {
   const receiver = cluster.actor(mail.bot || sender.bot, mail.actor)
+  if (receiver.person && isResponse(mail)) {
+    if (!cluster.erased.has(receiver.person)) cluster.inbox(receiver.person, sender.bot).push(asMessage(mail))
+    return
+  }
   const id = String(cluster.nextNumber())
   const cycle = mail.kind === 'call' && findCycle(cluster, sender, [receiver], new Set())
   if (cycle) {

@@ -1,8 +1,10 @@
 import { deepStrictEqual, fail } from 'node:assert'
-import { readContent, textOrBytes, type Body } from '../bytes.js'
+import { readContent, splitOnce, textOrBytes, writeContent, type Body } from '../bytes.js'
 import { composeMessage, composeObject } from '../messages.js'
-import type { Outgoing } from '../protocol.js'
+import type { Mail, Outgoing } from '../protocol.js'
+import { CLIENT_CALL, takeCallback } from './client-requests.js'
 import { Cluster } from './cluster.js'
+import { post } from './mail.js'
 import type { ActorName, World } from './world.js'
 
 /** A simulated user, in conversation with one bot. */
@@ -37,6 +39,29 @@ export class Person {
   sendsFile(name: string, content: Body): void {
     const metadata = composeObject('signet.file', { name, size: Buffer.byteLength(content) })
     this.#send({ ...metadata, file: this.#cluster.files.add(content) })
+  }
+
+  /** Sends a request to "KIND/KEY", as a gateway does. `got` and `gotObject` give the response. */
+  requests(actor: string, body: Body, type = 'text', headers: Record<string, string> = {}): void {
+    const [kind] = splitOnce(actor, '/')
+    if (!this.#cluster.newestOf(this.bot).describe().open_to_clients?.includes(`${kind}/${type}`))
+      fail(`bot ${this.bot} has no kind "${kind}" that lists "${type}" in openToClients`)
+    this.#post(this.bot, {
+      kind: 'call',
+      actor,
+      type,
+      ...writeContent(body),
+      call: CLIENT_CALL + this.#cluster.nextNumber(),
+      deadline_ms: Number.MAX_SAFE_INTEGER,
+      headers: Object.fromEntries(Object.entries(headers).map(([name, text]) => [name.toLowerCase(), text]))
+    })
+  }
+
+  /** Posts a JSON value to a URL from `c.callback`. */
+  async usesCallback(url: string, value: unknown): Promise<void> {
+    await this.#world.settle()
+    const { actor, type } = takeCallback(this.#cluster, url)
+    this.#post(actor.bot, { kind: 'tell', actor: actor.name, type, text: JSON.stringify(value) })
   }
 
   /** Connects one more device. Bots with which the person has spoken learn when the first connects and the last leaves. */
@@ -81,6 +106,10 @@ export class Person {
   /** Runs a query as this person. Without an actor, it asks their own conversation. A refusal throws a CallFailed. */
   query(name: string, actor?: ActorName, text = ''): Promise<string> {
     return this.#world.queryAs(this, name, actor ?? this, text)
+  }
+
+  #post(bot: string, mail: Mail): void {
+    post(this.#cluster, this.#cluster.actor(bot, `user/${this.id}`), { ...mail, about: this.id })
   }
 
   #send(message: Outgoing): void {

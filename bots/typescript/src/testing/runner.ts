@@ -22,7 +22,7 @@ export function makeRequest(cluster: Cluster, actor: Actor, cause: Cause): TurnR
     now_ms: cluster.now,
     seed: sha256(String(cluster.random())),
     state: actor.state,
-    config: { ...cluster.config, 'signet:files': cluster.files.directory },
+    config: { ...cluster.config, 'signet:files': cluster.files.directory, 'signet:error_messages': 'true' },
     ...copyJson(cause)
   }
 }

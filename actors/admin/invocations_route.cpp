@@ -1,0 +1,77 @@
+#include "actors/admin/invocations_route.hpp"
+
+#include "actors/admin/actor_queries.hpp"
+#include "actors/admin/invocation_details.hpp"
+#include "actors/admin/invocation_list.hpp"
+#include "actors/clock/node_clock.hpp"
+#include "actors/tracing/trace_search.hpp"
+#include "actors/tracing/trace_tree.hpp"
+#include "messages/admin/dispatcher.hpp"
+#include "messages/util/actor_keys.hpp"
+#include "storage/views/bot_removal.hpp"
+#include "storage/views/level.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet {
+namespace {
+
+result<permalink> find_deployed_bot(const storage::read_txn& txn, const std::string& name) {
+  const auto bot = storage::find_bot_named(txn, name);
+  if (!bot || storage::is_removed_bot(txn, *bot))
+    return fail(ec::not_found, "no bot " + name + "; signet bot list shows the deployed bots");
+  return *bot;
+}
+
+result<admin::invocations::page> answer_invocation_list(const storage::read_txn& txn, wall_ms now,
+                                                        const admin::invocations::list_request& asked) {
+  return (asked.bot.empty() ? permalink{} : find_deployed_bot(txn, asked.bot)).and_then([&](const permalink& bot) {
+    return list_invocations(txn, bot, asked, now);
+  });
+}
+
+result<admin::invocations::details> answer_invocation(const storage::read_txn& txn, wall_ms now,
+                                                      const admin::invocations::show_request& asked) {
+  const auto bot = find_deployed_bot(txn, asked.bot);
+  if (!bot)
+    return tl::make_unexpected(bot.error());
+  const auto letter = storage::find_dead_letter(txn, *bot, asked.letter);
+  const storage::invocation_key key{*bot, letter ? letter->user : id_of_actor(encoded_key(asked.actor)), asked.letter};
+  const auto entry = describe_invocation(txn, key);
+  if (!entry)
+    return fail(ec::not_found, (asked.letter != 0 ? "there is no dead letter " + std::to_string(asked.letter)
+                                                  : asked.actor + " has no invocation in progress") +
+                                   "; to list invocations and dead letters, run: signet invocation list " + asked.bot);
+  admin::invocations::details out{value(now), *entry};
+  add_journal_events(txn, key, out);
+  return out;
+}
+
+result<admin::invocations::actor_page> answer_actor_search(const storage::read_txn& txn,
+                                                           const admin::invocations::list_request& asked) {
+  return find_deployed_bot(txn, asked.bot).map([&](const permalink& bot) {
+    const auto page = list_actors(txn, bot, asked.kind, permalink::parse(asked.after).value_or(permalink{}));
+    admin::invocations::actor_page out{.after = page.after};
+    for (const auto& each : page.actors)
+      if (auto name = readable_key(each.actor); name.find(asked.search) != std::string::npos)
+        out.actors.push_back({std::move(name), each.state.value(), each.status, each.turn, each.waiting});
+    return out;
+  });
+}
+
+} // namespace
+
+result<std::string> handle_invocations(const running_node& at, const std::string& body) {
+  const auto txn = at.store.read();
+  if (storage::find_level(txn) < storage::level_of_spans)
+    return fail(ec::configuration,
+                "invocations and traces need cluster feature level 4; finish the rolling upgrade first");
+  return admin::dispatcher{body}
+      .on(admin::invocations::list, answer_invocation_list, txn, at.clock.wall())
+      .on(admin::invocations::show, answer_invocation, txn, at.clock.wall())
+      .on(admin::invocations::actors, answer_actor_search, txn)
+      .on(admin::invocations::search_trace, search_trace, txn)
+      .on(admin::invocations::show_trace, build_trace_tree, txn)
+      .answer();
+}
+
+} // namespace signet

@@ -1,0 +1,175 @@
+#include "actors/bots/scheduler/client_requests.hpp"
+
+#include "actor_rules.hpp"
+#include "actors/bots/records/mail_content.hpp"
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "invocation_rules.hpp"
+#include "messages/entries/actor_request.hpp"
+
+namespace signet {
+namespace {
+
+/// The number of such a call is the inbox position of the request with these bits, which no turn number reaches.
+constexpr std::uint64_t client_call_bit = bots::call_member_step / 2, confirm_bit = client_call_bit / 2;
+
+constexpr std::string_view closed_callback_sentence = "This link has expired or has already been used.";
+
+struct refusal_body {
+  std::string sentence{};
+  SIGNET_JSON_FIELDS(sentence)
+};
+
+bool is_actor_request(const bots::message_arrived& message) {
+  return message.type == actor_request_type && message.content_type == actor_request_content_type;
+}
+
+class client_turn {
+public:
+  client_turn(scheduler_context& context, conversation_queue& queue, turn_in_progress& what)
+      : context_{context}, queue_{queue}, content_{what.inputs->content}, turn_{what.turn} {}
+
+  void forward(const bots::message_arrived& message) {
+    const auto request = parse_actor_request(message.body);
+    const auto actor = request.and_then([&](const actor_request& parsed) { return find_actor(parsed); });
+    if (!actor) {
+      const auto& why = actor.error();
+      context_.orders.emplace_back(
+          tell_of_bot{"request_refused", actor_of_user(turn_.user), "a request was refused: " + why.context});
+      refuse(why.code == ec::not_found ? refusal_type : failure_type, why.context, message.link);
+      return end(turn_span::role::request);
+    }
+    mail_head head{mail_head::kind::call,
+                   client_call_bit | (request->confirm ? confirm_bit : 0) | value(message.position), bots::no_deadline,
+                   turn_.user};
+    mail_content content{.type = request->type,
+                         .body = to_bytes(as_bytes(request->body)),
+                         .reply_to = message.link,
+                         .headers = {request->headers.begin(), request->headers.end()}};
+    if (const auto callback = parse_callback_token(request->callback)) {
+      head.what = mail_head::kind::refusal;
+      content.type = "text";
+      content.callback = callback->timer;
+    }
+    send(*actor, head, std::move(content));
+    end(turn_span::role::request);
+  }
+
+  void respond(const bots::actor_mail& answer) {
+    const bot_cause request{.position = inbox_position{answer.call % confirm_bit}, .timer = {}, .seal = {}};
+    // A program could answer a call that nobody has made.
+    if (answer.type.empty() || value(request.position) == 0 ||
+        request.position > queue_.find(turn_.user)->ahead.handled)
+      return end(turn_span::role::response);
+    const auto reply_to =
+        std::get<bots::message_arrived>(context_.reads.content_of(turn_.user, request, false).what).link;
+    if (answer.kind == bots::mail_kind::refusal)
+      refuse(content_.is_failure ? failure_type : refusal_type, as_text(answer.body), reply_to);
+    else if (!answer.body.empty() || (answer.call & confirm_bit) != 0)
+      reply(answer.type, answer.body, reply_to);
+    end(turn_span::role::response);
+  }
+
+  void use_callback(const bots::actor_mail& came) {
+    const auto& party = queue_.find(turn_.user)->party;
+    const auto timer = find_callback({turn_.user, content_.callback});
+    const auto type =
+        timer ? find_callback_type(
+                    std::get<bots::timer_fired>(context_.reads.content_of(turn_.user, *timer, false).what).payload,
+                    party.status.wait.id)
+              : std::nullopt;
+    if (type) {
+      turn_.timers.push_back({content_.callback, {}, {}});
+      send(party.actor, {.about = came.about}, {.type = *type, .body = came.body, .callback = content_.callback});
+    }
+    send(came.actor, {type ? mail_head::kind::answer : mail_head::kind::refusal, came.call, {}, came.about},
+         {"text", to_bytes(as_bytes(type ? "" : closed_callback_sentence))});
+    end(turn_span::role::internal);
+  }
+
+  void end(turn_span::role role) {
+    turn_.span.value().what = role;
+    turn_.seed = seed_without_handler;
+    turn_.marks = {};
+    turn_.outside.clear();
+    turn_.messages = static_cast<std::uint32_t>(messages_.size());
+    queue_.end_turn(std::move(turn_), std::move(messages_));
+  }
+
+private:
+  result<std::string> find_actor(const actor_request& request) {
+    if (request.callback.empty()) {
+      const auto closed = bots::check_open_to_clients(context_.standing.program, request.actor, request.type);
+      return closed ? fail(ec::not_authorized, *closed) : result<std::string>{request.actor};
+    }
+    const auto callback = parse_callback_token(request.callback);
+    const auto actor = callback && find_callback(*callback) ? context_.reads.actor_named(callback->actor) : "";
+    return actor.empty() ? fail(ec::not_found, std::string{closed_callback_sentence}) : result<std::string>{actor};
+  }
+
+  /// Its timer, if that had not expired when the cause of this turn arrived.
+  std::optional<bot_cause> find_callback(const callback_address& which) {
+    const auto timers = context_.reads.timers_of(which.actor, bots::no_deadline);
+    const auto found = std::ranges::find(timers, which.timer, &bot_reads::due::name);
+    if (found == timers.end() || found->at <= context_.reads.arrival_of(turn_.cause))
+      return std::nullopt;
+    const auto cause = cause_of_timer(found->name, found->at);
+    return queue_.has_handled(which.actor, cause) ? std::nullopt : std::optional{cause};
+  }
+
+  void send(const std::string& actor, const mail_head& head, mail_content content) {
+    content.id = extend_path(path_of(context_.standing.id, turn_, content_.what, {}), actor);
+    content.trace = turn_.trace_of_children();
+    turn_.mail.push_back({context_.standing.id, actor, head, encode_mail(content)});
+  }
+
+  void reply(std::string_view type, bytes_view body, const link& reply_to) {
+    messages_.push_back(
+        {turn_.user, std::string{type}, type == "text" ? "" : "application/json", to_bytes(body), {}, reply_to});
+  }
+
+  void refuse(std::string_view type, std::string_view sentence, const link& reply_to) {
+    constexpr std::size_t sentence_bytes_max = 16UL * 1024; // with JSON's escapes, it still fits a message
+    reply(type, as_bytes(to_json_text(refusal_body{std::string{sentence.substr(0, sentence_bytes_max)}})), reply_to);
+  }
+
+  scheduler_context& context_;
+  conversation_queue& queue_;
+  const cause_content& content_;
+  bot_turn& turn_;
+  std::vector<bots::outgoing> messages_;
+};
+
+} // namespace
+
+bool is_call_of_client(std::uint64_t call) { return call / client_call_bit == 1; }
+
+std::optional<trace_context> find_traceparent(const bots::message_arrived& message) {
+  if (!is_actor_request(message))
+    return std::nullopt;
+  return parse_traceparent(parse_actor_request(message.body).value_or(actor_request{}).traceparent);
+}
+
+bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in_progress& what) {
+  const auto& content = what.inputs->content;
+  if (content.is_user_erased)
+    return false;
+  const auto* message = std::get_if<bots::message_arrived>(&content.what);
+  const auto* mail = std::get_if<bots::actor_mail>(&content.what);
+  const bool is_answer = what.turn.cause.mail.answers && mail != nullptr && !mail->cancels;
+  client_turn turn{context, queue, what};
+  if (message != nullptr && is_actor_request(*message))
+    turn.forward(*message);
+  else if (is_answer && !content.callback.empty())
+    turn.use_callback(*mail);
+  else if (is_answer && is_call_of_client(mail->call) && mail->bot.empty())
+    turn.respond(*mail);
+  else if (is_callback_timer(what.turn.cause.timer))
+    turn.end(turn_span::role::internal);
+  else if (!content.callback.empty() && !what.turn.marks.resumes && !queue.find(what.turn.user)->party.calling)
+    queue.reject_turn(std::move(what.turn), bots::unawaited_callback_error);
+  else
+    return false;
+  return true;
+}
+
+} // namespace signet

@@ -1,0 +1,22 @@
+#pragma once
+// How the request of a client reaches an actor. Only the actor runs a handler, so a bad request cannot stop the
+// client's conversation.
+//
+//   conversation   turns the message into a call, and does not wait for it
+//   actor          answers, refuses or fails as for any call
+//   conversation   sends the outcome as a reply to the message
+//
+// A callback travels as a refusal, because answers overtake the mail that waits behind a suspended handler. The actor
+// removes the callback's timer, tells itself the signal, and answers, all in one turn.
+
+#include "actors/bots/scheduler/conversation_queue.hpp"
+
+namespace signet {
+
+/// Whether a call with this number comes from a client.
+bool is_call_of_client(std::uint64_t call);
+std::optional<trace_context> find_traceparent(const bots::message_arrived& message);
+/// Ends the turn if it is one of those above that run no handler. False: it is another one.
+bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in_progress& what);
+
+} // namespace signet

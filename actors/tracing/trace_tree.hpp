@@ -1,0 +1,12 @@
+#pragma once
+// Arranges the turns of a trace as a tree, and marks the parts that are no longer in the log.
+
+#include "messages/admin/invocations.hpp"
+#include "storage/lmdb/environment.hpp"
+
+namespace signet {
+
+result<admin::invocations::trace_tree> build_trace_tree(const storage::read_txn& txn,
+                                                        admin::invocations::trace_search found);
+
+} // namespace signet

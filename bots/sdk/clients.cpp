@@ -1,0 +1,45 @@
+// What a handler exchanges with HTTP clients: headers and callbacks.
+#include "context_parts.hpp"
+#include "invocation_rules.hpp"
+
+#include <algorithm>
+#include <sodium.h>
+
+namespace signet::bots {
+namespace {
+
+std::string short_hash(std::string_view text) {
+  digest out;
+  crypto_hash_sha256(out.raw.data(), as_bytes(text).data(), text.size());
+  return to_hex(out.view().first(digest::size / 2));
+}
+
+} // namespace
+
+std::string context::header(std::string_view name) const {
+  std::string wanted{name};
+  std::ranges::transform(wanted, wanted.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const auto* mail = std::get_if<actor_mail>(&parts_.cause());
+  return mail != nullptr && mail->headers.contains(wanted) ? mail->headers.at(wanted) : "";
+}
+
+std::string context::callback(std::string_view type, milliseconds expires_in) {
+  constexpr std::size_t type_bytes_max = 128;
+  const auto& turn = parts_.request;
+  parts_.need_writable("create a callback");
+  if (turn.actor.empty())
+    throw error{"only an actor receives callbacks; in a conversation, call an actor that creates one"};
+  if (type.empty() || type.size() > type_bytes_max ||
+      std::ranges::any_of(type, [](unsigned char c) { return c < ' '; }))
+    throw error{"c.callback takes the type of a signal, as in c.callback(\"Decide\")"};
+  auto& timers = parts_.result.timers;
+  const auto token =
+      turn.user.hex() + short_hash("callback " + to_hex(turn.seed) + " " + std::to_string(timers.size()));
+  const auto payload = std::to_string(turn.number) + " " + std::string{type};
+  timers.push_back(
+      {std::string{callback_timer} + short_hash(token), parts_.time_after(expires_in), to_bytes(as_bytes(payload))});
+  const auto base = config("callback_url");
+  return base.substr(0, base.find_last_not_of('/') + 1) + "/" + token;
+}
+
+} // namespace signet::bots

@@ -1,0 +1,95 @@
+#include "gateway/http/actor_call.hpp"
+
+#include "gateway/accounts/credentials.hpp"
+#include "messages/entries/turn_span.hpp"
+#include "messages/util/json_input.hpp"
+
+namespace signet::gateway {
+namespace {
+
+struct reply_fields {
+  std::string type{}, text{}, base64{};
+  SIGNET_JSON_FIELDS(type, text, base64)
+};
+struct refusal_fields {
+  std::string sentence{};
+  SIGNET_JSON_FIELDS(sentence)
+};
+
+actor_outcome outcome_in(const std::string& reply_json) {
+  using enum actor_outcome::kind;
+  const auto reply = read_json<reply_fields>(parse_json(reply_json));
+  if (reply.type.empty())
+    return {};
+  if (reply.type == refusal_type || reply.type == failure_type)
+    return {reply.type == refusal_type ? refused : failed, read_json<refusal_fields>(parse_json(reply.text)).sentence};
+  return {answered, reply.text + std::string{as_text(from_base64(reply.base64).value_or(bytes{}))},
+          reply.type != "text"};
+}
+
+} // namespace
+
+status read_actor_request(const exchange& at, actor_request& into) {
+  if (const auto coding = ascii_lowercase(at.request.header("content-encoding"));
+      !coding.empty() && coding != "identity")
+    return fail(ec::configuration, "a request to an actor cannot carry a Content-Encoding; send the body uncompressed");
+  while (into.body.size() <= actor_request_bytes_max) {
+    const auto part = at.connection.read_body();
+    if (!part)
+      return tl::make_unexpected(part.error());
+    if (part->empty())
+      break;
+    into.body += as_text(*part);
+  }
+  if (const auto trace = parse_traceparent(at.request.header("traceparent")))
+    into.traceparent = to_traceparent(*trace);
+  return check_actor_request(into);
+}
+
+error lookup_failure(const error& cause) {
+  const bool is_decided = cause.code == ec::not_found || cause.code == ec::overloaded || cause.code == ec::rate_limited;
+  return is_decided ? cause : cluster_unavailable(cause);
+}
+
+status check_open_to_clients(const exchange& at, const permalink& bot, const std::string& actor,
+                             const std::string& name) {
+  return at.shared.lookups.check_open(*at.user.config, bot, actor.substr(0, actor.find('/')), name)
+      .map_error(lookup_failure);
+}
+
+status call_actor(const exchange& at, const actor_call& call,
+                  const std::function<bool(const send_answer&, const actor_outcome&)>& respond) {
+  const auto pending = std::make_shared<pending_send>();
+  const posted_at_exit finish{at, input::send_ended{pending}};
+  if (call.wait.count() > 0)
+    at.post(input::reply_awaited{pending, call.bot});
+  const submission message{
+      call.bot,
+      {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(call.request), {}, 0, {}}};
+  at.post(input::send_submitted{pending, message, call.key});
+  return await_answer(at, pending, call.key, call.wait).map([&](const send_answer& answer) {
+    respond_with_reply(at, answer, [&] { return respond(answer, outcome_in(answer.sent.reply)); });
+  });
+}
+
+bool respond_with_outcome(const exchange& at, const actor_outcome& outcome, const std::string& id) {
+  using enum actor_outcome::kind;
+  if (outcome.how == unknown || outcome.how == answered)
+    return at.connection.respond(outcome.how == unknown ? 202 : 200,
+                                 {{"Content-Type", outcome.is_json ? "application/json" : "text/plain; charset=utf-8"},
+                                  {"X-Content-Type-Options", "nosniff"},
+                                  {"Cache-Control", "no-store"}},
+                                 outcome.body);
+  const bool is_refusal = outcome.how == refused;
+  const unsigned code = is_refusal ? 422 : 500;
+  nlohmann::json problem{{"type", "about:blank"},
+                         {"title", is_refusal ? "Unprocessable Entity" : "Internal Server Error"},
+                         {"status", code},
+                         {"detail", outcome.body},
+                         {"code", is_refusal ? "refused" : "handler_failed"}};
+  if (!id.empty())
+    problem["id"] = id;
+  return at.connection.respond(code, {{"Content-Type", "application/problem+json"}}, problem.dump() + "\n");
+}
+
+} // namespace signet::gateway

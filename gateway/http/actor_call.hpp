@@ -1,0 +1,36 @@
+#pragma once
+// A request to an actor, as the routes for actors, hooks and callbacks make it.
+
+#include "gateway/http/sending.hpp"
+#include "messages/entries/actor_request.hpp"
+
+namespace signet::gateway {
+
+struct actor_call {
+  permalink bot;
+  actor_request request;
+  std::chrono::seconds wait{};
+  std::optional<deduplication_key> key{};
+};
+
+struct actor_outcome {
+  enum class kind : std::uint8_t { unknown, answered, refused, failed };
+  kind how = kind::unknown;
+  std::string body{}; ///< the answer, or the sentence of a refusal or failure
+  bool is_json = false;
+};
+
+/// Reads the body into the request, and checks all of that.
+status read_actor_request(const exchange& at, actor_request& into);
+/// Fails unless the kind lists this type or query in open_to_clients.
+status check_open_to_clients(const exchange& at, const permalink& bot, const std::string& actor,
+                             const std::string& name);
+/// The error for HTTP after a failure of the lookup_pool.
+error lookup_failure(const error& cause);
+/// Sends the request. `respond` returns whether the client has taken the response.
+status call_actor(const exchange& at, const actor_call& call,
+                  const std::function<bool(const send_answer&, const actor_outcome&)>& respond);
+/// An answer as the body, a refusal as 422, and a failure as 500. `id` names the request's message, and may be empty.
+bool respond_with_outcome(const exchange& at, const actor_outcome& outcome, const std::string& id = {});
+
+} // namespace signet::gateway

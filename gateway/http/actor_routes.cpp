@@ -1,0 +1,103 @@
+// POST /v1/actors/{bot}/{kind}/{key}, GET /v1/queries/{bot}/{kind}/{key}/{name} and POST /hooks/{account}/{secret}
+#include "clients/cpp/queries.hpp"
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/http/actor_call.hpp"
+#include "messages/util/actor_keys.hpp"
+
+namespace signet::gateway {
+namespace {
+
+result<actor_call> find_addressed_actor(const exchange& at, std::string type) {
+  const auto& path = at.request.path;
+  if (path[3].find('/') != std::string::npos)
+    return fail(ec::configuration, "the name of a kind cannot contain a slash");
+  return at.shared.names.find_recipient(*at.user.config, path[2]).map([&](const permalink& bot) {
+    return actor_call{bot, {{path[3] + "/" + encoded_key(path[4]), std::move(type)}}};
+  });
+}
+
+status add_idempotency_key(const exchange& at, actor_call& to) {
+  if (!at.request.headers.contains("idempotency-key"))
+    return {};
+  return parse_idempotency_key(at.request.header("idempotency-key")).map([&](const std::string& key) {
+    const auto& account = *at.user.config;
+    to.key = idempotency_key(account, key,
+                             keyed_hash(account, "actor request",
+                                        {as_text(to.bot.view()), to.request.actor, to.request.type, to.request.body}));
+  });
+}
+
+actor_outcome outcome_of_reply(const client_core::query_reply& reply) {
+  using kind = client_core::query_reply::kind;
+  if (reply.how == kind::answered)
+    return {actor_outcome::kind::answered, reply.text, reply.type != "text"};
+  return {reply.how == kind::refused ? actor_outcome::kind::refused : actor_outcome::kind::failed, reply.text};
+}
+
+} // namespace
+
+status send_to_actor(const exchange& at, const std::string&) {
+  const auto wait = at.request.allow_parameters({"type", "wait"}).and_then([&] { return at.wait_time(); });
+  auto call = wait.and_then([&](auto) {
+    return find_addressed_actor(at, at.request.query.contains("type") ? at.request.parameter("type") : "text");
+  });
+  if (!call)
+    return tl::make_unexpected(call.error());
+  call->wait = *wait;
+  call->request.confirm = at.request.query.contains("wait");
+  const auto respond = [&](const send_answer& answer, const actor_outcome& outcome) {
+    return outcome.how < actor_outcome::kind::refused ? respond_accepted(at, call->bot, answer)
+                                                      : respond_with_outcome(at, outcome, answer.sent.link.hex());
+  };
+  return read_actor_request(at, call->request)
+      .and_then([&] { return add_idempotency_key(at, *call); })
+      .and_then([&] {
+        // The error of the check would say that nothing was sent, which is not true of a repeat.
+        return call->key && is_key_known(at, call->key->name)
+                   ? status{}
+                   : check_open_to_clients(at, call->bot, call->request.actor, call->request.type);
+      })
+      .and_then([&] { return call_actor(at, *call, respond); });
+}
+
+status query_actor(const exchange& at, const std::string& name) {
+  const auto call = at.request.allow_parameters({"text"}).and_then([&] { return find_addressed_actor(at, name); });
+  if (!call)
+    return tl::make_unexpected(call.error());
+  const auto text = at.request.parameter("text");
+  const auto& actor = call->request.actor;
+  result<client_core::query_reply> reply;
+  const auto ask = [&](client_core::client& node) {
+    reply = client_core::query_bot(node, call->bot, name, text, actor);
+    return is_answer_of_node(reply) ? status{} : tl::make_unexpected(reply.error());
+  };
+  return check_actor_request(call->request)
+      .and_then([&] { return client_core::validate_query(name, text, actor); })
+      .and_then([&] { return check_open_to_clients(at, call->bot, actor, name); })
+      .and_then([&] {
+        return at.shared.lookups.run(*at.user.config, ask).and_then([&] { return reply; }).map_error(lookup_failure);
+      })
+      .map([&](const client_core::query_reply& answer) { respond_with_outcome(at, outcome_of_reply(answer)); });
+}
+
+status take_hook(const exchange& at, const std::string& secret) {
+  // Slack allows 3 s for the response, and other providers more.
+  constexpr std::chrono::seconds wait{2};
+  const auto& hook = *find_hook(*at.user.config, secret);
+  const auto bot = at.shared.names.find_recipient(*at.user.config, hook.bot);
+  if (!bot)
+    return tl::make_unexpected(bot.error());
+  actor_call call{*bot, {{.actor = encoded_key(hook.actor), .type = hook.type, .confirm = true}}, wait};
+  for (const auto& name : hook.headers)
+    if (at.request.headers.contains(name))
+      call.request.headers[name] = at.request.header(name);
+  return read_actor_request(at, call.request)
+      .and_then([&] { return check_open_to_clients(at, call.bot, call.request.actor, hook.type); })
+      .and_then([&] {
+        return call_actor(at, call, [&](const send_answer& answer, const actor_outcome& outcome) {
+          return respond_with_outcome(at, outcome, answer.sent.link.hex());
+        });
+      });
+}
+
+} // namespace signet::gateway

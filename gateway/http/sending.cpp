@@ -1,0 +1,77 @@
+#include "gateway/http/sending.hpp"
+
+namespace signet::gateway {
+namespace {
+
+result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& pending) {
+  const auto may_come = [&] {
+    return at.has_actor() && at.user.handle->config() && !at.shared.stopped.stop_requested();
+  };
+  auto sent = pending->outcome.take(in(cluster_timeout), may_come);
+  if (!sent) {
+    at.post(input::send_withdrawn{pending});
+    sent = pending->outcome.take(in(std::chrono::seconds{1}), may_come);
+  }
+  if (!sent)
+    return fail(ec::unknown_outcome,
+                "the cluster has not confirmed the message, which may still arrive; repeat the request "
+                "with the same Idempotency-Key to learn its outcome" +
+                    pending->stall_cause.poll().value_or(""));
+  if (sent->refusal)
+    return tl::make_unexpected(*sent->refusal);
+  return std::move(*sent);
+}
+
+/// A repeat of the request gets the same reply, although it is acknowledged.
+void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
+  at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
+    put_reply(txn, at.user.config->id, key.name,
+              {id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json});
+  });
+}
+
+} // namespace
+
+bool is_key_known(const exchange& at, const std::string& name) {
+  const auto answer = std::make_shared<handoff<bool>>();
+  at.post(input::key_queried{name, answer});
+  return answer->take(in(cluster_timeout), [&] { return at.is_wanted(); }).value_or(false);
+}
+
+result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,
+                                 const std::optional<deduplication_key>& key, std::chrono::seconds wait) {
+  return await_outcome(at, pending).map([&](send_outcome sent) {
+    send_answer out{std::move(sent), wait.count() > 0};
+    if (!out.has_waited)
+      out.sent.reply.clear();
+    else if (out.sent.reply.empty())
+      out.fresh = pending->reply.take(in(wait), [&] { return at.is_wanted(); }).value_or(nullptr);
+    if (out.fresh)
+      out.sent.reply = message_json(*at.user.config, *out.fresh);
+    if (out.fresh && key)
+      keep_reply(at, *key, *out.fresh, out.sent.reply);
+    return out;
+  });
+}
+
+void respond_with_reply(const exchange& at, const send_answer& answer, const std::function<bool()>& respond) {
+  const bool is_wanted = at.is_wanted();
+  if (respond() && answer.fresh && is_wanted)
+    at.post(input::reply_delivered{answer.fresh->id});
+}
+
+bool respond_accepted(const exchange& at, const permalink& recipient, const send_answer& answer) {
+  const auto& sent = answer.sent;
+  nlohmann::json body{{"id", sent.link.hex()}, {"recipient", recipient.hex()}, {"private", sent.is_private}};
+  if (!sent.reply.empty())
+    write_json(body["reply"], raw_json{sent.reply});
+  else if (answer.has_waited)
+    body["detail"] = "no reply has come in time; a later one stays in the inbox, as does a message whose reply_to does "
+                     "not name this one";
+  auto headers = json_headers;
+  if (sent.is_repeat)
+    headers.emplace_back("Idempotent-Replayed", "true");
+  return at.connection.respond(answer.has_waited && sent.reply.empty() ? 202 : 200, headers, body.dump() + "\n");
+}
+
+} // namespace signet::gateway

@@ -1,0 +1,23 @@
+#pragma once
+// What the routes that send a message share: waiting for the cluster and for a reply, and responding.
+
+#include "gateway/http/exchange.hpp"
+
+namespace signet::gateway {
+
+/// Whether a message with this key is accepted or in progress.
+bool is_key_known(const exchange& at, const std::string& name);
+
+struct send_answer {
+  send_outcome sent; ///< its `reply` is JSON, or empty if none has come
+  bool has_waited = false;
+  received_ptr fresh{}; ///< null unless the reply is still in the inbox
+};
+/// Call it after the message was submitted.
+result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,
+                                 const std::optional<deduplication_key>& key, std::chrono::seconds wait);
+/// Acknowledges the reply if `respond` returns that the client has taken the response.
+void respond_with_reply(const exchange& at, const send_answer& answer, const std::function<bool()>& respond);
+bool respond_accepted(const exchange& at, const permalink& recipient, const send_answer& answer);
+
+} // namespace signet::gateway

@@ -1,0 +1,50 @@
+#pragma once
+// Connections for the requests that only read: queries, and checks before a request to an actor. They are apart from
+// the sender's and the receiver's, so a slow query delays no message.
+
+#include "gateway/relay/node_access.hpp"
+
+#include <mutex>
+
+namespace signet::gateway {
+
+/// Whether the node has decided about the request, so that its connection is still good.
+template <class T>
+bool is_answer_of_node(const result<T>& answer) {
+  constexpr std::array decided{ec::not_found, ec::overloaded, ec::rate_limited, ec::wrong_format};
+  return answer || std::ranges::count(decided, answer.error().code) > 0;
+}
+
+/// Thread-safe.
+class lookup_pool {
+public:
+  explicit lookup_pool(const node_access& access) : access_{access} {}
+
+  /// Blocks, also while all connections of the account are in use. An error of `work` closes the connection.
+  status run(const account_config& account, const std::function<status(client_core::client&)>& work);
+  /// Whether the bot takes this type or query for that kind. A yes is remembered for a second. not_found: it does not.
+  status check_open(const account_config& account, const permalink& bot, const std::string& kind,
+                    const std::string& name);
+  /// not_found: it is unknown, used or expired.
+  status check_callback(const account_config& account, const permalink& bot, const std::string& token);
+  /// Call it every second.
+  void close_idle();
+
+private:
+  struct connections {
+    std::vector<std::unique_ptr<account_connection>> idle;
+    std::size_t in_use = 0;
+    client_core::deadline last_used{};
+  };
+  /// Null: the caller opens one.
+  result<std::unique_ptr<account_connection>> acquire(const account_id& account);
+  void release(const account_id& account, std::unique_ptr<account_connection> connection);
+  status ask_about_actor(const account_config& account, const nlohmann::json& request);
+
+  const node_access& access_;
+  std::mutex mutex_;
+  std::map<account_id, connections> by_account_;
+  std::set<std::tuple<permalink, std::string, std::string>> open_;
+};
+
+} // namespace signet::gateway

@@ -1,0 +1,116 @@
+#pragma once
+// POST /invocations: what the bots of the cluster are doing. It only reads, and the console uses it too. Actors are
+// named as people type them (messages/util/actor_keys.hpp), and a conversation is user/PERMALINK.
+
+#include "messages/admin/endpoint.hpp"
+
+namespace signet::admin::invocations {
+
+struct failure {
+  std::string error{};
+  std::optional<std::string> line{}, message{}; ///< from `trace`
+  std::string trace{};
+  SIGNET_JSON_FIELDS(error, line, message, trace)
+};
+
+struct entry {
+  std::string bot{}, actor{};
+  std::uint64_t id{};
+  std::optional<std::uint64_t> letter{};
+  std::string state{};
+  std::uint64_t since_ms{}, started_ms{}, release{};
+  std::vector<std::string> waits_for{};
+  std::optional<std::uint64_t> until_ms{};
+  std::uint64_t attempts{};
+  std::optional<failure> last_failure{};
+  std::optional<std::string> trace{};
+  bool paused{}, killed{};
+  SIGNET_JSON_FIELDS(bot, actor, id, letter, state, since_ms, started_ms, release, waits_for, until_ms, attempts,
+                     last_failure, trace, paused, killed)
+};
+
+/// An empty field selects everything. `search` is a part of KIND/KEY.
+struct list_request {
+  std::string bot{}, kind{}, state{}, search{}, after{};
+  std::uint64_t older_than_ms{};
+  std::uint32_t limit = 50;
+  SIGNET_JSON_FIELDS(bot, kind, state, search, after, older_than_ms, limit)
+};
+/// Oldest `since_ms` first. A search may return a short or empty page that is not the last one.
+struct page {
+  std::uint64_t now_ms{};
+  std::vector<entry> invocations{};
+  nullable<std::string> after{};
+  SIGNET_JSON_FIELDS(now_ms, invocations, after)
+};
+
+/// With `letter`, `actor` is not needed.
+struct show_request {
+  std::string bot{}, actor{};
+  std::uint64_t letter{};
+  SIGNET_JSON_FIELDS(bot, actor, letter)
+};
+struct journal_event {
+  std::uint64_t time_ms{};
+  std::string event{};
+  std::vector<std::string> effects{};
+  SIGNET_JSON_FIELDS(time_ms, event, effects)
+};
+struct details {
+  std::uint64_t now_ms{};
+  field_group<entry> invocation{};
+  std::uint64_t earlier_events{}; ///< that `journal` omits
+  std::vector<journal_event> journal{};
+  SIGNET_JSON_FIELDS(now_ms, invocation, earlier_events, journal)
+};
+
+struct actor_entry {
+  std::string actor{}, state{}, status{};
+  std::uint64_t turn{}, waiting{};
+  SIGNET_JSON_FIELDS(actor, state, status, turn, waiting)
+};
+struct actor_page {
+  std::vector<actor_entry> actors{};
+  nullable<std::string> after{};
+  SIGNET_JSON_FIELDS(actors, after)
+};
+
+/// `id` is a link or a W3C trace id. Send each answer as the next request until it `is_complete`.
+struct trace_search {
+  std::string id{};
+  std::uint64_t before{}, end{}; ///< the records between these have been searched
+  std::vector<std::uint64_t> records{};
+  bool is_complete{}, is_truncated{};
+  SIGNET_JSON_FIELDS(id, before, end, records, is_complete, is_truncated)
+};
+struct trace_row {
+  std::uint32_t depth{};
+  std::string kind{}; ///< turn, step, effect, mail, reply or gap
+  std::string bot{}, actor{}, label{}, outcome{};
+  std::uint64_t time_ms{}, duration_ms{};
+  std::optional<failure> failed{};
+  std::optional<std::string> other_trace{};
+  SIGNET_JSON_FIELDS(depth, kind, bot, actor, label, outcome, time_ms, duration_ms, failed, other_trace)
+};
+struct trace_tree {
+  std::string trace_id{};
+  std::vector<trace_row> rows{}; ///< each is followed by its children
+  SIGNET_JSON_FIELDS(trace_id, rows)
+};
+
+inline constexpr std::string_view path = "/invocations";
+inline constexpr endpoint<list_request, page> list{path, "list"};
+inline constexpr endpoint<show_request, details> show{path, "show"};
+/// Also idle ones, in no particular order. It needs `bot`, and ignores the filters for state and age.
+inline constexpr endpoint<list_request, actor_page> actors{path, "actors"};
+inline constexpr endpoint<trace_search, trace_search> search_trace{path, "search-trace"};
+inline constexpr endpoint<trace_search, trace_tree> show_trace{path, "show-trace"};
+
+struct console_link {
+  std::string url{};
+  std::uint64_t valid_s{};
+  SIGNET_JSON_FIELDS(url, valid_s)
+};
+inline constexpr endpoint<empty_object, console_link> make_console_link{"/console-link"};
+
+} // namespace signet::admin::invocations

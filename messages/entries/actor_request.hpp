@@ -1,0 +1,46 @@
+#pragma once
+// The message with which a client reaches a keyed actor (docs/protocol.md, 22). It is addressed to the bot, and the
+// node turns it into a call. Its body is a line of JSON, followed by the body for the handler.
+
+#include "messages/ids.hpp"
+#include "messages/util/json_struct.hpp"
+
+namespace signet {
+
+/// A message is a request only with both of these.
+inline constexpr std::string_view actor_request_type = "signet.request",
+                                  actor_request_content_type = "application/vnd.signet.request";
+/// The types of a response that is not an answer. Both have the body {"sentence": TEXT}.
+inline constexpr std::string_view refusal_type = "Refusal", failure_type = "signet.failure";
+/// Of the body and the headers together.
+inline constexpr std::size_t actor_request_bytes_max = 64UL * 1024;
+
+struct actor_request_fields {
+  std::string actor{}, type{};
+  std::string callback{}; ///< a token, which replaces `actor` and `type`
+  std::map<std::string, std::string> headers{};
+  std::string traceparent{};
+  bool confirm = false; ///< an empty answer also gets a response
+  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm)
+};
+struct actor_request : actor_request_fields {
+  std::string body{};
+};
+std::string encode(const actor_request& request);
+/// Both fail with configuration or too_large, and quote nothing of the request.
+status check_actor_request(const actor_request& request);
+result<actor_request> parse_actor_request(bytes_view message);
+
+/// The token is the id of the actor and a secret of 16 bytes, in hexadecimal. The handler has set a timer whose name
+/// holds a hash of the token, and whose time is the expiry.
+struct callback_address {
+  permalink actor;
+  std::string timer;
+};
+std::optional<callback_address> parse_callback_token(std::string_view token);
+bool is_callback_timer(std::string_view name);
+/// The payload of that timer is the number of the turn that has set it, a space, and the type of the signal. Returns
+/// the type if the callback belongs to the invocation that is suspended now, which is 0 if there is none.
+std::optional<std::string> find_callback_type(bytes_view payload, std::uint64_t invocation);
+
+} // namespace signet
