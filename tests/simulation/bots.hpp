@@ -30,6 +30,7 @@ private:
   void carry_out(const check_bot_host& order) { hosts_->check(order); }
   void carry_out(const run_bot_turn& order) { hosts_->run(order, reads_.request_for(order)); }
   void carry_out(const run_bot_step& order) { hosts_->run_step(order); }
+  void carry_out(const send_bot_progress&) {}
   void carry_out(const answer_bot_checkpoint& order) { hosts_->answer_checkpoint(order); }
   void carry_out(const fetch_for_bot& order);
   void carry_out(const tell_of_bot& order) const;

@@ -483,7 +483,7 @@ class Interface(HttpTest):
         described = [
             each for item in DESCRIPTION["paths"].values() for key, each in item.items() if key != "parameters"
         ]
-        self.assertEqual(client.operations, {each["operationId"] for each in described})
+        self.assertEqual(client.operations, {each["operationId"] for each in described if each["tags"] != ["Actors"]})
         for schema in DESCRIPTION["components"]["schemas"].values():
             jsonschema.Draft202012Validator.check_schema(schema)
 

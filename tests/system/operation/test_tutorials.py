@@ -211,6 +211,10 @@ class Tutorials(unittest.TestCase):
     def test_steps_guide(self):
         Reader(self, TUTORIALS / "README.md", SOURCE / "docs/steps.md").follow(until="Steps")
 
+    def test_http_actors_guide(self):
+        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/actors-http.md")
+        reader.follow(until="Requests and queries")
+
     def test_workflow_guide(self):
         reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/workflows.md")
         reader.follow(until="Waits")

@@ -43,6 +43,7 @@ struct stage {
   std::deque<fetch_for_bot> fetches;
   std::deque<check_bot_host> checks;
   std::deque<run_bot_step> steps;
+  std::vector<send_bot_progress> progress;
   std::deque<answer_bot_checkpoint> checkpoint_answers;
   std::set<std::string> lack_interpreter;  ///< nodes
   std::uint64_t unmeasured_turn_ms = 0;    ///< so a host is given many turns from the beginning
@@ -211,6 +212,7 @@ private:
   void take(const stop_bot_host& order) { hosts.erase(order.host); }
   void take(run_bot_turn& order) { hosts.at(order.host).waiting.push_back(std::move(order)); }
   void take(run_bot_step& order) { steps.push_back(std::move(order)); }
+  void take(send_bot_progress& order) { progress.push_back(std::move(order)); }
   void take(const check_bot_host& order) { checks.push_back(order); }
   void take(const answer_bot_checkpoint& order) { checkpoint_answers.push_back(order); }
   void take(const fetch_for_bot& order) { fetches.push_back(order); }

@@ -63,6 +63,7 @@ class Gateway(Server):
         self.clients: list[Client] = list(self.senders)
         self.readers: list[Person] = []
         self.will_account = self.add_account("wills")
+        self.web = HttpClient(env, self.add_account("web", None, "--callbacks"))
         self.idle_accounts: list[Account] = []
         for name, receiver in ("subscriber", MqttReceiver), ("poller", HttpReceiver):
             account = self.add_account(name, privacy="preferred")

@@ -107,6 +107,12 @@ bool use_state(context& c, const std::string& verb, const std::string& text, scr
 bool use_inputs(context& c, const std::string& verb, const std::string& text, const json& step, script& run) {
   if (verb == "release")
     run.last = run.release;
+  else if (verb == "header")
+    run.last = c.header(text);
+  else if (verb == "callback")
+    run.last = c.callback(text);
+  else if (verb == "progress")
+    c.progress(text);
   else if (verb == "setting")
     run.last = c.config(text, "unset");
   else if (verb == "required_setting")
@@ -159,6 +165,8 @@ void take_step(context& c, const json& step, script& run) {
   else if (verb == "cancel")
     c.cancel(text);
   else if (verb == "print")
+    std::fprintf(stderr, "%s\n", text.c_str());
+  else if (verb == "log")
     std::cerr << text + "\n";
   else if (verb == "refuse")
     c.refuse(text);
@@ -258,6 +266,7 @@ public:
     box.on_timer(run);
     box.on_query("run", run_query);
     box.on<Notes>(run_typed);
+    box.open_to_clients("text");
     box.open_to(release == "p" ? "conformer" : "partner");
     if (release == "p")
       return;

@@ -4,7 +4,7 @@
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
     tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal,
                                             within_ms (of a call), after_ms (of a tell)
-    print TEXT                              writes a line to the bot's log
+    log TEXT, print TEXT                    write a line to the bot's log; print also does so in every replay
     catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
     in_effect STEP                          takes a step that does not wait inside an effect
     unstable_http                           posts a body that is different in every run
@@ -17,6 +17,7 @@ without waits. A file may hold a script too. conformer_workflow.py lists further
 """
 import itertools
 import json
+import os
 import pathlib
 
 import signet_bot
@@ -153,6 +154,9 @@ class Script(WorkflowSteps):
         self.held["text"] = text
 
     def do_print(self, text):
+        os.write(2, f"{text}\n".encode())
+
+    def do_log(self, text):
         print(text)
 
     def do_put(self, key, text):
@@ -180,6 +184,15 @@ class Script(WorkflowSteps):
 
     def do_release(self, _):
         return self.version_name
+
+    def do_header(self, name):
+        return self.c.header(name)
+
+    def do_callback(self, type):
+        return self.c.callback(type)
+
+    def do_progress(self, text):
+        self.c.progress(text)
 
     def do_setting(self, name):
         return self.c.config(name, "unset")
@@ -250,7 +263,7 @@ def make(release):
         run_without_waits(c, c.failure if c.failure.startswith("[[") else "[]")
         c.reply("sorry: " + c.failure[:3])
 
-    box = bot.actor_kind("box", open_to=["conformer" if release == "p" else "partner"])
+    box = bot.actor_kind("box", open_to=["conformer" if release == "p" else "partner"], open_to_clients=["text"])
     bot.on("text")(box.on("text")(box.on("timer:")(run)))
     box.on("Notes")(run_typed)
     bot.on_query("run")(box.on_query("run")(run_without_waits))

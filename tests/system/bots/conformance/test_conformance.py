@@ -11,6 +11,7 @@ from actor_rules import ActorRules
 from ask_rules import AskRules
 from cancel_rules import CancelRules
 from checkpoint_rules import CheckpointClockRules, CheckpointRules
+from client_rules import ClientRules
 from clock_rules import ClockRules
 from cpp_rules import CppRules, VerificationRules
 from delivery_rules import DeliveryRules
@@ -54,7 +55,7 @@ class InTypeScriptWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules,
     open_environment = TypeScriptWorld
 
 
-class OnNode(SagaRules, NodeRules, StepProcessRules):
+class OnNode(SagaRules, NodeRules, ClientRules, StepProcessRules):
     node_class = RealNode
 
     @classmethod

@@ -1,6 +1,7 @@
 """Accounts of a gateway that send with QoS 1, QoS 2 and idempotency keys, and that receive over MQTT, HTTP and a webhook."""
 import random
 
+from ..approvals import Approvals
 from ..environment import Environment
 from ..gateway import Gateway
 
@@ -27,6 +28,13 @@ def resume(env: Environment) -> None:
         gateway.check_recipient_can_rotate()
     if env.operation in ("backup", "restore"):  # each ends with a backup, which lacks this account
         gateway.add_idle_account()
+    if "approvals" not in env.state:
+        if not env.newer:  # the older release takes no requests to actors
+            env.state["approvals"] = Approvals(env, gateway.web)
+    elif env.operation == "restore":  # the backup may be older than the approval and its bot
+        env.state["approvals"].deploy()
+    else:
+        env.state["approvals"].decide_and_start_next()
 
 
 def check(env: Environment) -> None:

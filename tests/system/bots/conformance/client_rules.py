@@ -1,0 +1,62 @@
+"""The rules for hooks, callbacks, progress and prints, which need a real node and a gateway."""
+import json
+import pathlib
+import sys
+
+from scenario import SAY, SEND, Scenario
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "gateway"))
+from described_http import Client, EventStream, texts
+from gateway_fixture import Gateway
+
+
+class ClientRules(Scenario):
+    def test_a_hook_passes_a_header_a_callback_resumes_and_a_step_sends_progress(self):
+        gateway = Gateway(self.env.node, [self.env.node.url])
+        self.addCleanup(gateway.shut_down)
+        client = Client(gateway, gateway.add_account("web", "--allow", "conformer", "--callbacks"))
+        self.env.order("bot", "config", "conformer", "callback_url=/callbacks/web/conformer")
+        (hook,) = gateway.command(
+            "gateway", "hook", "web", "in", "--to", f"conformer/box/{self.a}", "--header", "X-Sig"
+        )
+        gateway.start()
+        script = [
+            ["say", "taken"],
+            ["header", "x-SIG"],
+            SEND,
+            ["header", "Authorization"],
+            SEND,
+            ["callback", "text"],
+            SEND,
+        ]
+        script += [["one", [["signal", "text"]]], SEND, ["one", [["run", "work", ["progress", "ü\n"]]]]]
+        taken = client.request("POST", hook["path"], json.dumps(script).encode(), {"X-Sig": "v1=a"}, None)
+        self.assertIn((taken.status, taken.body), ((200, b"taken"), (202, b"")))
+
+        def read_results():
+            found = [each for each in texts(client.inbox()) if each != "taken"]
+            return len(found) == 3 and found
+
+        *headers, callback = self.until("three messages", read_results)
+        self.assertEqual(headers, ["v1=a", ""])
+        with EventStream(client) as stream:
+            stream.take(3)
+            client.request("POST", callback, b"17")
+            lines = iter(stream.answer.readline, b"")
+            self.assertIn(b"event: progress\n", lines)
+            self.assertEqual(json.loads(next(lines).removeprefix(b"data: "))["text"], "ü\n")
+        self.assertIn("17", texts(client.inbox()))
+
+    def test_a_print_names_its_actor_and_appears_once(self):
+        waits = (
+            ["effect", "e"],
+            ["call", self.b, []],
+            ["one", [["run", "work", ["step_key"]]]],
+            ["one", [["sleep", 1]]],
+            SAY,
+        )
+        self.says(
+            ["call", self.a, [step for at, wait in enumerate(waits) for step in (["log", f"{self.c} {at}"], wait)]]
+        )
+        printed = [line.partition("[")[2] for line in self.log_with(f"{self.c} 4").splitlines() if self.c in line]
+        self.assertEqual(printed, [f"box/{self.a}] {self.c} {at}" for at in range(5)])

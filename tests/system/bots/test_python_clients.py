@@ -1,0 +1,58 @@
+"""Requests, callbacks and diagnostics in the Python test environment."""
+import contextlib
+import hmac
+import io
+import pathlib
+import runpy
+import unittest
+
+from test_python_workflows import start
+
+import signet_bot
+from signet_testing import World
+
+ORDERS = runpy.run_path(pathlib.Path(signet_bot.__file__).parents[1] / "examples/web_orders.py")["bot"]
+EVENT = b'{"id": "e1", "order": "7", "amount": 20}'
+
+
+class Clients(unittest.TestCase):
+    def test_the_example_with_crashes(self):
+        def scenario(world):
+            web = world.user("web")
+            for _ in range(2):
+                signature = "sha256=" + hmac.new(b"s", EVENT, "sha256").hexdigest()
+                web.requests("payments/bank", EVENT, "Event", {"X-Signature": signature})
+                web.got("")
+            web.requests("payments/bank", EVENT, "Event")
+            web.got({"sentence": "The signature is wrong."}, "Refusal")
+            self.assertEqual(world.state("order", "7"), 20)
+            web.requests("order/7", None, "Refund")
+            expired = web.got()
+            world.advance(73 * signet_bot.HOUR_MS)
+            web.requests("order/7", None, "Refund")
+            self.assertRaisesRegex(AssertionError, "expired", web.uses_callback, expired, {})
+            web.uses_callback(web.got(), {"approve": "yes"})
+            self.assertEqual((world.state("order", "7"), world.dead_letters()), (0, []))
+            self.assertRaisesRegex(AssertionError, "open_to_clients", web.requests, "order/7", 5, "Paid")
+
+        world = World(ORDERS)
+        world.config.update(webhook_secret="s", callback_url="/callbacks")
+        world.explore(10, scenario)
+
+    def test_an_error_has_its_message_and_a_print_appears_once(self):
+        async def handler(c):
+            print("one\ntwo")
+            c.table("rows").find(1)
+            await c.sleep(0)
+
+        with contextlib.redirect_stdout(io.StringIO()) as printed, contextlib.redirect_stderr(printed):
+            world, alice = start(handler)
+            alice.sends({}, "Typo")
+            world.settle()
+        expected = "one", "two", "warning: no handler takes a message of type 'Typo', so it was skipped"
+        self.assertEqual(printed.getvalue().splitlines(), [f"[user/{alice.id[:8]}] {each}" for each in expected])
+        self.assertRaisesRegex(AssertionError, "KeyError\nmessage: 'amount'", start(lambda c: {}["amount"])[1].got)
+
+
+if __name__ == "__main__":
+    unittest.main()

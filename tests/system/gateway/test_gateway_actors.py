@@ -1,0 +1,112 @@
+"""Requests to actors, queries, hooks and callbacks. docs/actors-http.md has the examples with curl."""
+
+import concurrent.futures
+import unittest
+import urllib.parse
+
+from described_http import Client
+from gateway_fixture import GatewayTest
+
+from desk import PROGRAM
+from processes import wait_for
+
+JOB = "/v1/actors/desk/job/"
+
+
+class Actors(GatewayTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.order("bot", "deploy", PROGRAM)
+        cls.gateway.add_account("links", "--allow", "desk", "--callbacks")
+        cls.order("bot", "config", "desk", "callback_url=/callbacks/links/desk/")
+
+    @classmethod
+    def order(cls, *words):
+        return cls.gateway.command(*words, "--data", cls.node.data)
+
+    def setUp(self):
+        self.client, self.stranger = Client(self.gateway, self.add_account(allow="desk")), Client(self.gateway)
+
+    def ask(self, key, text, headers=None):
+        return self.client.request("POST", f"{JOB}{key}?wait", text.encode(), headers).json["reply"]["text"]
+
+    def state(self, key):
+        return self.client.request("GET", f"/v1/queries/desk/job/{key}/state").json
+
+    def test_a_repeated_request_runs_once_and_the_handler_sees_the_account(self):
+        key, once = urllib.parse.quote("a/b ü?", safe=""), {"Idempotency-Key": "1"}
+        self.assertEqual(self.ask(key, "hi", once), f"hi 1 for {self.client.account.permalink}")
+        self.gateway.restart()
+        self.assertRegex(self.ask(key, "hi", once), "^hi 1 ")
+        self.assertEqual(self.client.request("POST", f"{JOB}other", b"hi", once, 422).json["code"], "already_exists")
+        self.assertEqual(self.state(key), 1)
+
+    def test_a_refusal_and_a_failure_have_their_own_statuses_and_stop_nothing(self):
+        refusal = self.client.request("POST", f"{JOB}bad?wait", b"refuse", status=422).json
+        self.assertEqual((refusal["code"], refusal["detail"]), ("refused", "Not today."))
+        failure = self.client.request("POST", f"{JOB}bad?wait&type=Broken", b"{", status=500).json
+        self.assertEqual(failure["code"], "handler_failed")
+        self.assertIn("ZeroDivisionError", str(self.order("trace", failure["id"])))
+        self.client.request("POST", f"{JOB}stuck?wait=1", b"failing", status=202)
+        self.assertRegex(self.ask("bad", "hi"), "^hi 1 ")
+        self.client.request("GET", "/v1/queries/desk/job/bad/state?text=No.", status=422)
+        self.assertNotIn(b"Zero", self.client.request("GET", "/v1/queries/desk/job/bad/broken", status=500).body)
+
+    def test_only_what_a_kind_lists_is_reachable(self):
+        for method, path in (
+            ("POST", "/v1/actors/desk/closed/1"),
+            ("POST", f"/v1/actors/desk/user/{self.bob}"),
+            ("POST", f"{JOB}1?type=Decide"),
+            ("GET", "/v1/queries/desk/job/1/closed"),
+        ):
+            self.assertIn("open_to_clients", self.client.request(method, path, status=404).json["detail"])
+        self.stranger.request("POST", f"{JOB}1", b"", status=401)
+        Client(self.gateway, self.add_account()).request("POST", f"{JOB}1", b"", status=403)
+        for key in "a%0Ab", "k" * 129, "%FF":
+            self.client.request("POST", JOB + key, b"", status=400)
+        self.client.request("POST", f"{JOB}1?type=Go&wait", b"\xff" * 65_536)
+        self.client.request("POST", f"{JOB}1", b"x" * 65_537, status=413)
+
+    def test_a_hook_keeps_its_url_until_it_is_removed(self):
+        hook = ("gateway", "hook", self.client.account.name, "events")
+        path = self.gateway.command(*hook, "--to", "desk/job/first")[0]["path"]
+        self.gateway.command(*hook, "--to", "desk/job/hooked")
+        self.stranger.request("POST", path[:-1], b"hi", status=404)
+        self.stranger.request("GET", path, status=405)
+        self.assertIn(self.stranger.request("POST", path, b"hi", status=None).status, (200, 202))
+        wait_for("the handler", lambda: self.state("hooked") == 1)
+        self.gateway.command(*hook, "--remove")
+        self.stranger.request("POST", path, b"hi", status=404)
+        self.assertNotIn(path.rpartition("/")[2], self.gateway.words())
+
+    def test_a_callback_works_once_also_after_a_restart_and_not_by_get(self):
+        path = self.ask("once", "callback 3600000")
+        self.node.kill()
+        self.node.start()
+        page = self.stranger.request("GET", path + "?answer=%3Cscript%3E").body
+        self.assertIn(b"&lt;script&gt;", page)
+        self.stranger.request("POST", path, b"{not json", status=400)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            answers = pool.map(
+                lambda number: self.stranger.request("POST", f"{path}?n={number}", status=None), range(8)
+            )
+            statuses = [each.status for each in answers]
+        self.assertEqual(sorted(statuses), [200] + [410] * 7)
+        wait_for("the signal", lambda: self.state("once") == {"n": str(statuses.index(200))})
+        self.stranger.request("GET", path, status=410)
+
+    def test_a_callback_ends_with_its_time_and_with_its_invocation(self):
+        self.stranger.request("POST", self.ask("expired", "callback 0"), status=410)
+        old = self.ask("killed", "callback 3600000")
+        self.order("invocation", "kill", "desk", "job/killed")
+        new = self.ask("killed", "callback 3600000")
+        self.stranger.request("POST", old, status=410)
+        self.stranger.request("POST", new[:-32] + "0" * 32, status=410)
+        self.stranger.request("POST", new.replace("links", self.client.account.name), status=404)
+        self.stranger.request("POST", new, b"\xef\xbb\xbf[7]")
+        wait_for("the signal", lambda: self.state("killed") == [7])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,121 @@
+"""signet invocation and signet trace, on real nodes."""
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from desk import PROGRAM, Desk, line_of
+from operating import Operating
+from processes import wait_for
+
+STATES = {
+    "sleeping": "sleeping",
+    "waiting": "waiting",
+    "calling": "calling",
+    "running": "running",
+    "retrying": "retrying",
+    "failing": "retrying",
+    "outage": "retrying",
+}
+
+
+class Invocations(Desk, Operating):
+    def deploy(self, nodes="a"):
+        self.found(nodes)
+        self.order("bot", "deploy", PROGRAM)
+
+    def outline(self, link):
+        return [
+            (each["depth"], each["kind"], each["actor"].split("/")[0]) for each in self.order("trace", link)[0]["rows"]
+        ]
+
+    def test_a_follower_shows_and_kills_each_state(self):
+        self.deploy("abc")
+        self.node = self.cluster.followers()[0]
+        shown = {mode: self.start(mode, state=state) for mode, state in STATES.items()}
+        self.assertEqual(
+            [shown[mode]["waits_for"] for mode in ("waiting", "calling", "running", "retrying")],
+            [["signal Go"], ["call job/calling-callee"], ["step slow"], ["step charge"]],
+        )
+        for mode, place in ("retrying", "the step"), ("outage", "the step"), ("failing", "the handler"):
+            self.assertIn(f"desk_bot.py:{line_of(place)} ", shown[mode]["last_failure"]["line"])
+            self.assertNotIn("message", shown[mode]["last_failure"])
+        self.cluster.leader().kill()
+        self.cluster.leader()
+        for mode in STATES:
+            with self.subTest(mode):
+                (killed,) = self.order("invocation", "kill", "desk", f"job/{mode}")
+                (letter,) = self.order("invocation", "show", "desk", "--letter", killed["letter"])
+                self.assertEqual((letter["state"], letter["id"]), ("dead", shown[mode]["id"]))
+                self.send("bob", "desk", f"call idle {mode}")
+        wait_for("that each actor continues", lambda: len(self.inbox("bob")) == len(STATES))
+        self.assertEqual([each["actor"] for each in self.listed() if each["state"] != "dead"], ["job/calling-callee"])
+        self.assertIn("no invocation in progress", self.try_order("invocation", "kill", "desk", "job/waiting").stderr)
+        self.node.stop()
+        self.assertIn("OK", self.signet("verify", self.node.data).stdout)
+
+    def test_the_caller_of_a_killed_invocation_is_refused(self):
+        self.deploy()
+        self.start("call sleeping", "x", "sleeping")
+        self.order("invocation", "kill", "desk", "job/x")
+        self.assertIn(
+            "could not be done",
+            wait_for("a refusal", lambda: self.talk("inbox", "--as", "alice"))[0]["json"]["sentence"],
+        )
+
+    def test_pages_and_filters_also_after_a_restore(self):
+        self.deploy()
+        for number, mode in enumerate(["waiting", "sleeping", "dead", "waiting", "sleeping"]):
+            self.start(mode, f"k{number}")
+        whole = self.listed()
+        self.assertEqual([each["actor"] for each in whole], [f"job/k{number}" for number in range(5)])
+        self.order("backup", self.here / "backup")
+        self.assertEqual(self.restore(self.here / "backup").returncode, 0)
+        self.serving(self.node)
+        (first,) = self.order("invocation", "list", "--limit", 2)
+        self.assertEqual(first["invocations"] + self.listed("--after", first["after"]), whole)
+        self.assertEqual(self.listed("desk", "--kind", "job", "--state", "sleeping"), whole[1::3])
+        self.assertEqual(self.listed("--search", "k3"), [whole[3]])
+        self.assertEqual(self.listed("--older-than", "1h") + self.listed("--kind", "user"), [])
+        self.assertIn("must be running", self.try_order("invocation", "list", "--state", "stuck").stderr)
+        self.order("bot", "drop", "desk", whole[2]["letter"])
+        self.assertEqual(self.listed("--state", "dead"), [])
+
+    def test_a_trace_follows_a_message_through_a_call(self):
+        self.deploy()
+        link = self.send("alice", "desk", "call idle x")["link"]
+        self.send("bob", "desk", "call idle x")
+        wait_for("the reply", lambda: self.inbox("alice"))
+        turns = [each for each in self.outline(link) if each[1] != "mail"]
+        self.assertEqual(turns, [(0, "turn", "user"), (1, "turn", "job"), (1, "turn", "user"), (2, "reply", "user")])
+        self.assertEqual(self.outline(self.order("trace", link)[0]["trace_id"]), self.outline(link))
+        self.assertIn("no turn of this trace", self.try_order("trace", "0" * 63 + "1").stderr)
+
+    def test_a_trace_says_what_retention_has_removed(self):
+        self.deploy()
+        waiting = self.start("waiting")
+        self.order("retention", "set", "--turns", "1s", "--read", "1s", "--records", "1s", "--yes")
+
+        def is_removed():
+            self.send("bob", "bob", "more records")
+            shown = self.try_order("trace", waiting["trace"])
+            return "retention has removed" in shown.stdout + shown.stderr
+
+        wait_for("the removal", is_removed, 90)
+        self.assertEqual(self.listed(), [waiting])
+        self.order("invocation", "kill", "desk", "job/waiting")
+        self.assertEqual(self.outline(waiting["trace"])[0], (0, "gap", ""))
+
+    def test_erasure_and_removal_leave_no_invocation(self):
+        self.deploy()
+        self.start("call sleeping", "x", "sleeping", who="him")
+        (conversation,) = self.listed("--kind", "user")
+        self.order("member", "erase", conversation["actor"].removeprefix("user/"))
+        wait_for("the end of both", lambda: [each["state"] for each in self.listed()] == ["dead"])
+        self.start("sleeping")
+        self.order("bot", "remove", "desk", "--yes")
+        wait_for("an empty list", lambda: not self.listed())
+
+
+if __name__ == "__main__":
+    unittest.main()

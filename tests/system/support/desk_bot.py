@@ -1,0 +1,70 @@
+"""A bot whose actors can be brought into each state. The message "MODE KEY" tells job/KEY, and "call MODE KEY" calls it."""
+import time
+
+from signet_bot import HOUR_MS, Bot, CallFailed
+
+bot = Bot("desk")
+job = bot.actor_kind("job", open_to_clients=["text", "Broken", "Go", "state", "broken"], attempts=100)
+bot.actor_kind("closed").on("text")(lambda c: c.reply("reached"))
+
+
+@bot.on("text")
+async def command(c):
+    mode, _, key = c.text.partition(" ")
+    if mode == "call":
+        mode, _, key = key.partition(" ")
+        return c.reply(await c.call("job", key, mode))
+    c.tell("job", key, mode, type="Broken" if mode == "dead" else "text")
+
+
+def charge(c):
+    raise ValueError(f"no card for {c.key}")  # the line of the step
+
+
+@job.on("text")
+async def work(c):
+    c.state = (c.state or 0) + 1
+    if c.text == "sleeping":
+        await c.sleep(HOUR_MS)
+    elif c.text == "waiting":
+        await c.signal("Go")
+    elif c.text == "calling":
+        await c.call("job", f"{c.key}-callee", "sleeping")
+    elif c.text == "running":
+        await c.run("slow", lambda key: time.sleep(3600))
+    elif c.text == "retrying":
+        await c.call("job", "stock", "idle")
+        await c.run("reserve", lambda key: None)
+        await c.run("charge", lambda key: charge(c))
+    elif c.text == "failing":
+        raise KeyError(c.key)  # the line of the handler
+    elif c.text == "outage":
+        c.effect("charge", lambda key: charge(c))
+    elif c.text == "refuse":
+        c.refuse("Not today.")
+    elif c.text.startswith("callback"):
+        c.reply(c.callback("Decide", int(c.text.split()[1])))
+        c.state = await c.signal("Decide")
+        return
+    elif c.text == "saga":
+        await run_saga(c)
+    c.reply(f"{c.text} {c.state} for {c.user}")
+
+
+async def run_saga(c):
+    await c.run("book", lambda key: None)
+    await c.call("job", f"{c.key}-hotel", "waiting")
+    try:
+        await c.call("job", f"{c.key}-car", "refuse")
+    except CallFailed:
+        c.http("undo", c.config("service"), "POST")
+
+
+job.on("Go")(lambda c: None)
+job.on("Broken", attempts=1)(lambda c: 1 / 0)
+job.on_query("state")(lambda c: c.refuse(c.text) if c.text else c.reply_object("State", c.state))
+job.on_query("broken")(lambda c: 1 / 0)
+job.on_query("closed")(lambda c: c.reply("reached"))
+
+if __name__ == "__main__":
+    bot.run()
