@@ -14,16 +14,20 @@
 namespace signet::gateway::simulation {
 namespace {
 
+struct known_bug {
+  const char* name;
+  std::uint64_t seed; ///< has caught it before, and is tried first
+};
 constexpr std::array known_bugs{
-    "SESSION_RENUMBERS_PACKETS",    // a resumed session starts again with packet id 1
-    "REUSED_NUMBER_COUNTS_AS_READ", // later messages hide an unread one after a restore of the cluster
-    "PLACEHOLDER_ACKNOWLEDGES",     // the notice of a missing key acknowledges the message
-    "PACKET_LIMIT_IGNORED",         // batches exceed the node's limit
-    "TTL_FROM_LOCAL_CLOCK",
-    "DAMAGED_ROW_STOPS_ALL",
-    "REFUSAL_LOOPS", // an MQTT 3.1.1 client is disconnected for the same publish for ever
-    "DEAD_READER_STALLS_OTHERS",
-    "ANSWER_BEFORE_COMMIT",
+    known_bug{"SESSION_RENUMBERS_PACKETS", 39},    // a resumed session starts again with packet id 1
+    known_bug{"REUSED_NUMBER_COUNTS_AS_READ", 48}, // later messages hide an unread one after a restore of the cluster
+    known_bug{"PLACEHOLDER_ACKNOWLEDGES", 34},     // the notice of a missing key acknowledges the message
+    known_bug{"PACKET_LIMIT_IGNORED", 22},         // batches exceed the node's limit
+    known_bug{"TTL_FROM_LOCAL_CLOCK", 14},
+    known_bug{"DAMAGED_ROW_STOPS_ALL", 1},
+    known_bug{"REFUSAL_LOOPS", 1}, // an MQTT 3.1.1 client is disconnected for the same publish for ever
+    known_bug{"DEAD_READER_STALLS_OTHERS", 7},
+    known_bug{"ANSWER_BEFORE_COMMIT", 4},
 };
 
 /// Keys, nonces and session tokens follow the seed too.
@@ -96,10 +100,10 @@ bool run_command(const std::string& mode, const std::string& seeds) {
   }
   if (mode != "--known-bugs")
     return run_seeds(first, last, mode == "--same", 20) == 0;
-  return std::ranges::all_of(known_bugs, [&](const char* bug) {
-    ::setenv("SIGNET_BUG", bug, 1);
-    std::cout << bug << ": " << std::flush;
-    return run_seeds(first, last, false, 1) > 0;
+  return std::ranges::all_of(known_bugs, [&](const known_bug& bug) {
+    ::setenv("SIGNET_BUG", bug.name, 1);
+    std::cout << bug.name << ": " << std::flush;
+    return run_seeds(bug.seed, bug.seed, false, 1) > 0 || run_seeds(first, last, false, 1) > 0;
   });
 }
 

@@ -31,9 +31,7 @@ from typescript_environments import TypeScriptNode, TypeScriptWorld
 from wait_rules import WaitRules
 
 
-class WorkflowRules(
-    WaitRules, CancelRules, DeliveryRules, QueryRules, SagaRules, AskRules, StepRules, SignalRules, FanOutRules
-):
+class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, AskRules, StepRules, SignalRules, FanOutRules):
     pass
 
 
@@ -43,19 +41,25 @@ class Rules(
     pass
 
 
-class InPythonWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, unittest.TestCase):
+class InPythonWorld(Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, unittest.TestCase):
     open_environment = PythonWorld
 
 
-class InCppWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, CppRules, unittest.TestCase):
+class InCppWorld(Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, CppRules, unittest.TestCase):
     open_environment = CppWorld
 
 
-class InTypeScriptWorld(Rules, ClockRules, CheckpointClockRules, StepClockRules, VerificationRules, unittest.TestCase):
+class InTypeScriptWorld(
+    Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, VerificationRules, unittest.TestCase
+):
     open_environment = TypeScriptWorld
 
 
-class OnNode(SagaRules, NodeRules, ClientRules, StepProcessRules):
+class Sample(SagaRules, NodeRules, ClientRules, StepProcessRules):
+    pass
+
+
+class OnNode:
     node_class = RealNode
 
     @classmethod
@@ -67,28 +71,36 @@ class OnNode(SagaRules, NodeRules, ClientRules, StepProcessRules):
         return self.node.begin()
 
 
-class SampleOnNodeInCpp(OnNode, unittest.TestCase):
+class WithCpp(OnNode):
     program = BUILD / "conformer"
     shop = BUILD.parents[3] / "bots/bot_saga"
 
 
-class OnNodeInCpp(Rules, CppRules, SampleOnNodeInCpp):
+class SampleOnNodeInCpp(Sample, WithCpp, unittest.TestCase):
     pass
 
 
-class OnNodeInPython(Rules, OnNode, unittest.TestCase):
+class OnNodeInCpp(Rules, CppRules, WithCpp, unittest.TestCase):
+    pass
+
+
+class OnNodeInPython(Rules, Sample, OnNode, unittest.TestCase):
     node_class = PythonNode
     program = HERE / "conformer.py"
     shop = HERE.parents[3] / "bots/python/saga.py"
 
 
-class SampleOnNodeInTypeScript(OnNode, unittest.TestCase):
+class WithTypeScript(OnNode):
     node_class = TypeScriptNode
     program = "tests/conformer"
     shop = "examples/saga"
 
 
-class OnNodeInTypeScript(Rules, VerificationRules, SampleOnNodeInTypeScript):
+class SampleOnNodeInTypeScript(Sample, WithTypeScript, unittest.TestCase):
+    pass
+
+
+class OnNodeInTypeScript(Rules, VerificationRules, WithTypeScript, unittest.TestCase):
     pass
 
 
