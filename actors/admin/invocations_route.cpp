@@ -38,9 +38,11 @@ result<admin::invocations::details> answer_invocation(const storage::read_txn& t
   const storage::invocation_key key{*bot, letter ? letter->user : id_of_actor(encoded_key(asked.actor)), asked.letter};
   const auto entry = describe_invocation(txn, key);
   if (!entry)
-    return fail(ec::not_found, (asked.letter != 0 ? "there is no dead letter " + std::to_string(asked.letter)
-                                                  : asked.actor + " has no invocation in progress") +
-                                   "; to list invocations and dead letters, run: signet invocation list " + asked.bot);
+    return fail(ec::not_found,
+                (asked.letter != 0
+                     ? "there is no dead letter " + std::to_string(asked.letter)
+                     : asked.actor + " has no invocation in progress, and a dead one is shown with --letter") +
+                    "; to list invocations and dead letters, run: signet invocation list " + asked.bot);
   admin::invocations::details out{value(now), *entry};
   add_journal_events(txn, key, out);
   return out;

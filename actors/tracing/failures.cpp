@@ -8,7 +8,8 @@ namespace signet {
 namespace {
 
 bool is_frame_of_bot(std::string_view frame) {
-  constexpr std::array libraries{"signet_bot/", "node_modules/", "node:", "/usr/lib/", "-packages/", "<frozen "};
+  constexpr std::array libraries{
+      "signet_bot/", "signet-bot/", "node_modules/", "node:", "/usr/lib/", "-packages/", "<frozen "};
   const auto has_number = std::ranges::adjacent_find(frame, [](char one, unsigned char next) {
                             return one == ':' && std::isdigit(next) != 0;
                           }) != frame.end();

@@ -3,18 +3,8 @@
 #include "invocation_rules.hpp"
 
 #include <algorithm>
-#include <sodium.h>
 
 namespace signet::bots {
-namespace {
-
-std::string short_hash(std::string_view text) {
-  digest out;
-  crypto_hash_sha256(out.raw.data(), as_bytes(text).data(), text.size());
-  return to_hex(out.view().first(digest::size / 2));
-}
-
-} // namespace
 
 std::string context::header(std::string_view name) const {
   std::string wanted{name};
@@ -34,10 +24,10 @@ std::string context::callback(std::string_view type, milliseconds expires_in) {
     throw error{"c.callback takes the type of a signal, as in c.callback(\"Decide\")"};
   auto& timers = parts_.result.timers;
   const auto token =
-      turn.user.hex() + short_hash("callback " + to_hex(turn.seed) + " " + std::to_string(timers.size()));
+      turn.user.hex() + short_sha256("callback " + to_hex(turn.seed) + " " + std::to_string(timers.size()));
   const auto payload = std::to_string(turn.number) + " " + std::string{type};
   timers.push_back(
-      {std::string{callback_timer} + short_hash(token), parts_.time_after(expires_in), to_bytes(as_bytes(payload))});
+      {std::string{callback_timer} + short_sha256(token), parts_.time_after(expires_in), to_bytes(as_bytes(payload))});
   const auto base = config("callback_url");
   return base.substr(0, base.find_last_not_of('/') + 1) + "/" + token;
 }

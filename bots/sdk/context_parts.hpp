@@ -227,5 +227,7 @@ std::string describe_failure(const std::exception_ptr& failure);
 
 /// BLAKE2b-256, without a label.
 digest plain_hash(std::string_view content);
+/// The first 32 hexadecimal digits.
+std::string short_sha256(std::string_view text);
 
 } // namespace signet::bots

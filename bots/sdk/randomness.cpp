@@ -71,4 +71,10 @@ digest plain_hash(std::string_view content) {
   return out;
 }
 
+std::string short_sha256(std::string_view text) {
+  digest out;
+  crypto_hash_sha256(out.raw.data(), as_bytes(text).data(), text.size());
+  return to_hex(out.view().first(digest::size / 2));
+}
+
 } // namespace signet::bots

@@ -115,7 +115,7 @@ actor_mail receipt_of_signal(const actor_mail& call) {
 }
 
 std::string progress_line(std::uint64_t id, std::string_view text) {
-  return json{{"id", id}, {"progress", text}}.dump();
+  return json{{"id", id}, {"progress", text}}.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
 std::optional<std::string> read_progress(std::string_view line) try {

@@ -65,10 +65,13 @@ turn_result run_step(const context::parts& turn, const step_function& step, cons
 void context::progress(std::string_view text) const {
   if (!is_in_step())
     throw error{"c.progress works only in the function of a step; use c.run, or send a message"};
-  if (text.size() > progress_bytes_max || !is_utf8(text))
-    throw error{"c.progress takes a text of at most " + std::to_string(progress_bytes_max) + " bytes"};
-  if (*progress_of_thread)
-    (*progress_of_thread)(text);
+  constexpr std::size_t part_bytes = progress_bytes_max / 4; // an invalid byte is replaced by three
+  for (std::size_t size = 0; *progress_of_thread && !text.empty(); text.remove_prefix(size)) {
+    size = std::min(text.size(), part_bytes);
+    while (size < std::min(text.size(), part_bytes + 3) && (text[size] & 0xC0) == 0x80) // within a character
+      ++size;
+    (*progress_of_thread)(text.substr(0, size));
+  }
 }
 
 void context::prepare_step(std::string_view name, const step_options& options,

@@ -76,9 +76,7 @@ bool respond_with_outcome(const exchange& at, const actor_outcome& outcome, cons
   using enum actor_outcome::kind;
   if (outcome.how == unknown || outcome.how == answered)
     return at.connection.respond(outcome.how == unknown ? 202 : 200,
-                                 {{"Content-Type", outcome.is_json ? "application/json" : "text/plain; charset=utf-8"},
-                                  {"X-Content-Type-Options", "nosniff"},
-                                  {"Cache-Control", "no-store"}},
+                                 {{"Content-Type", outcome.is_json ? "application/json" : "text/plain; charset=utf-8"}},
                                  outcome.body);
   const bool is_refusal = outcome.how == refused;
   const unsigned code = is_refusal ? 422 : 500;

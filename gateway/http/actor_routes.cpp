@@ -43,8 +43,9 @@ status send_to_actor(const exchange& at, const std::string&) {
   });
   if (!call)
     return tl::make_unexpected(call.error());
-  call->wait = *wait;
   call->request.confirm = at.request.query.contains("wait");
+  if (call->request.confirm) // status 200 then always means that the handler has replied
+    call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1});
   const auto respond = [&](const send_answer& answer, const actor_outcome& outcome) {
     return outcome.how < actor_outcome::kind::refused ? respond_accepted(at, call->bot, answer)
                                                       : respond_with_outcome(at, outcome, answer.sent.link.hex());

@@ -26,7 +26,6 @@ button { font: inherit; padding: .4em 2em }</style>
       {"Content-Security-Policy",
        "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'"},
       {"Referrer-Policy", "no-referrer"},
-      {"Cache-Control", "no-store"},
       {"X-Robots-Tag", "noindex"}};
   return at.connection.respond(
       code, headers, std::string{head} + "<title>" + title + "</title><h1>" + title + "</h1>\n" + html + "\n");
@@ -63,8 +62,8 @@ result<std::string> signal_value(const http_request& request, std::string body) 
     form.query[name] = text;
   const auto is_text = [](const auto& field) { return mqtt::is_utf8(field.first) && mqtt::is_utf8(field.second); };
   if ((!body.empty() && !is_form) || !std::ranges::all_of(form.query, is_text))
-    return fail(ec::configuration,
-                "the body of a callback must be empty, valid JSON or a form, in UTF-8; the link can still be used");
+    return fail(ec::configuration, "the body of a callback must be empty, valid JSON or a URL-encoded form without "
+                                   "repeated fields, in UTF-8; the link can still be used");
   return nlohmann::json(form.query).dump();
 }
 
@@ -92,7 +91,7 @@ status take_callback(const exchange& at, const std::string& token) {
       return respond_to_callback(at, 200, "Thank you", "Your answer was delivered.");
     if (outcome.how == actor_outcome::kind::unknown)
       return respond_to_callback(at, 202, "Thank you",
-                                 "Your answer is stored, and counts unless an earlier one has used this link.");
+                                 "Your answer is stored, and counts if the link is still valid when it is handled.");
     return respond_to_callback(at, 410, "The link is no longer valid", closed_link_text);
   };
   return read_actor_request(at, call.request)

@@ -180,7 +180,8 @@ std::string http_connection::head_of(unsigned status, const http_headers& header
   add("Date", websocket::http_date(value(system_clock().wall()) / 1'000));
   add("Cache-Control", "no-store");
   add("X-Content-Type-Options", "nosniff");
-  add("Content-Security-Policy", "sandbox; default-src 'none'");
+  if (std::ranges::none_of(headers, [](const auto& each) { return each.first == "Content-Security-Policy"; }))
+    add("Content-Security-Policy", "sandbox; default-src 'none'");
   for (const auto& [name, text] : headers)
     add(name, text);
   if (length && !has_no_body)

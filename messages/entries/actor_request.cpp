@@ -1,11 +1,11 @@
 #include "messages/entries/actor_request.hpp"
 
 #include "messages/envelope/canonical.hpp"
+#include "messages/envelope/hmac.hpp"
 #include "messages/util/json_input.hpp"
 
 #include <charconv>
 #include <nlohmann/json.hpp>
-#include <sodium.h>
 
 namespace signet {
 namespace {
@@ -63,8 +63,7 @@ std::optional<callback_address> parse_callback_token(std::string_view token) {
   const auto raw = from_hex(token);
   if (!raw || raw->size() != permalink::size + callback_secret_bytes)
     return std::nullopt;
-  digest hashed;
-  crypto_hash_sha256(hashed.raw.data(), as_bytes(token).data(), token.size());
+  const auto hashed = plain_sha256(as_bytes(token));
   return callback_address{permalink::from(bytes_view{*raw}.first(permalink::size)).value(),
                           std::string{callback_timer_prefix} + to_hex(hashed.view().first(callback_secret_bytes))};
 }

@@ -28,4 +28,10 @@ bool are_equal_secrets(const digest& one, const digest& other) {
   return sodium_memcmp(one.raw.data(), other.raw.data(), digest::size) == 0;
 }
 
+digest plain_sha256(bytes_view content) {
+  digest out;
+  crypto_hash_sha256(out.raw.data(), content.data(), content.size());
+  return out;
+}
+
 } // namespace signet

@@ -24,4 +24,7 @@ private:
 /// Compares in constant time.
 bool are_equal_secrets(const digest& one, const digest& other);
 
+/// For values that programs in other languages compute too.
+digest plain_sha256(bytes_view content);
+
 } // namespace signet

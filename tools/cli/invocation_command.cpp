@@ -101,8 +101,9 @@ int kill_invocation(const invocation_flags& flags, const common_flags& common) {
     std::cout << "killed: it is now dead letter " << *letter << "\n";
   else
     std::cout << "the kill is recorded, and takes effect when "
-              << (target->invocation.paused ? "the actor is resumed"
-                                            : "the running effect has ended and the bot's program can run")
+              << (target->invocation.paused
+                      ? "the actor is resumed"
+                      : "the running attempt has ended or timed out, and the bot's program can run")
               << "\n";
   return exit_good;
 }

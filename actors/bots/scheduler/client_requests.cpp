@@ -12,6 +12,7 @@ namespace {
 /// The number of such a call is the inbox position of the request with these bits, which no turn number reaches.
 constexpr std::uint64_t client_call_bit = bots::call_member_step / 2, confirm_bit = client_call_bit / 2;
 
+constexpr std::uint64_t late_refusal_ms = 1'000;
 constexpr std::string_view closed_callback_sentence = "This link has expired or has already been used.";
 
 struct refusal_body {
@@ -41,10 +42,11 @@ public:
     mail_head head{mail_head::kind::call,
                    client_call_bit | (request->confirm ? confirm_bit : 0) | value(message.position), bots::no_deadline,
                    turn_.user};
+    // It has no reply_to, so that a client cannot take another message of the actor for the response.
     mail_content content{.type = request->type,
                          .body = to_bytes(as_bytes(request->body)),
-                         .reply_to = message.link,
                          .headers = {request->headers.begin(), request->headers.end()}};
+    content.headers["signet-received-ms"] = std::to_string(value(context_.reads.arrival_of(turn_.cause)));
     if (const auto callback = parse_callback_token(request->callback)) {
       head.what = mail_head::kind::refusal;
       content.type = "text";
@@ -62,6 +64,12 @@ public:
       return end(turn_span::role::response);
     const auto reply_to =
         std::get<bots::message_arrived>(context_.reads.content_of(turn_.user, request, false).what).link;
+    // The sender of a webhook has been told by now that its event was accepted.
+    if (answer.kind == bots::mail_kind::refusal && !content_.is_failure &&
+        value(turn_.now) >= value(context_.reads.arrival_of(request)) + late_refusal_ms)
+      context_.orders.emplace_back(tell_of_bot{
+          "request_refused", answer.actor,
+          "a request was refused after a delay, so its sender may not know; see: signet trace " + reply_to.hex()});
     if (answer.kind == bots::mail_kind::refusal)
       refuse(content_.is_failure ? failure_type : refusal_type, as_text(answer.body), reply_to);
     else if (!answer.body.empty() || (answer.call & confirm_bit) != 0)
@@ -79,7 +87,8 @@ public:
               : std::nullopt;
     if (type) {
       turn_.timers.push_back({content_.callback, {}, {}});
-      send(party.actor, {.about = came.about}, {.type = *type, .body = came.body, .callback = content_.callback});
+      send(party.actor, {.about = came.about},
+           {.type = *type, .body = came.body, .callback = std::to_string(turn_.number)});
     }
     send(came.actor, {type ? mail_head::kind::answer : mail_head::kind::refusal, came.call, {}, came.about},
          {"text", to_bytes(as_bytes(type ? "" : closed_callback_sentence))});
@@ -142,6 +151,10 @@ private:
 } // namespace
 
 bool is_call_of_client(std::uint64_t call) { return call / client_call_bit == 1; }
+
+bool is_callback_of_earlier_invocation(const cause_content& signal, std::uint64_t invocation) {
+  return !signal.callback.empty() && std::stoull(signal.callback) < invocation;
+}
 
 std::optional<trace_context> find_traceparent(const bots::message_arrived& message) {
   if (!is_actor_request(message))

@@ -2,6 +2,7 @@
 
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/client_requests.hpp"
 
 namespace signet {
 namespace {
@@ -11,13 +12,15 @@ public:
   signal_search(scheduler_context& context, conversation_queue& queue, const permalink& user, signal_cursor& cursor)
       : context_{context}, queue_{queue}, user_{user}, cursor_{cursor} {}
 
-  std::optional<bot_cause> in_mailbox() {
+  std::optional<bot_cause> in_mailbox(std::uint64_t invocation) {
     for (bool has_more = true; has_more;) {
       const auto places = context_.reads.mailbox(user_, cursor_.after, context_.rules.tasks_read);
       has_more = places.size() == context_.rules.tasks_read;
       for (const auto& place : places) {
         const bot_cause cause{.what = bot_cause::kind::mail, .timer = {}, .seal = {}, .mail = place};
-        if (matches(cause, std::get<bots::actor_mail>(context_.reads.content_of(user_, cause, false).what), place))
+        const auto content = context_.reads.content_of(user_, cause, false);
+        if (matches(cause, std::get<bots::actor_mail>(content.what), place) &&
+            !is_callback_of_earlier_invocation(content, invocation))
           return cause;
         cursor_.after = place;
         ++cursor_.skipped;
@@ -61,7 +64,7 @@ std::optional<bot_cause> find_signal(scheduler_context& context, conversation_qu
   if (cursor.signals != signals)
     cursor = {std::string{signals}};
   signal_search search{context, queue, user, cursor};
-  auto mail = search.in_mailbox();
+  auto mail = search.in_mailbox(where.party.status.wait.id);
   auto delayed = search.among_delayed_tells();
   return delayed && (!mail || delayed->due < context.reads.arrival_of(*mail)) ? delayed : mail;
 }

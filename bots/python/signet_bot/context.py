@@ -11,7 +11,7 @@ from .errors import Error, place_of_caller
 from .journal import find_past
 from .members import Member, StepFunction
 from .messages import Messages
-from .protocol import CALL_TIMER, CALLBACK_TIMER, HOUR_MS, PROGRESS_BYTES_MAX, Json, write_bytes
+from .protocol import CALL_TIMER, CALLBACK_TIMER, HOUR_MS, PROGRESS_CHARACTERS_MAX, Json, write_bytes
 from .step_closures import bind_variables, check_takes_key
 from .steps import make_policy
 from .suspension import Suspension
@@ -112,12 +112,12 @@ class Context(Messages):
         """In the function of a step: sends a text to the user's open connections. It is not stored, and can be lost."""
         if "step" not in self._now:
             raise Error("c.progress works only in the function of a step; use c.run, or send a message")
-        if not isinstance(text, str) or len(encoded := text.encode(errors="replace")) > PROGRESS_BYTES_MAX:
-            raise Error(f"c.progress takes a text of at most {PROGRESS_BYTES_MAX} bytes")
+        text = "" if text is None else str(text).encode(errors="replace").decode()  # an error would repeat the step
         # A shared thread or task has no run, or that of another user's step.
         run, running = current_run.get(), list(self._progress_senders)
-        if running:
-            next((each for each in running if run and each is run.send_progress), running[-1])(encoded.decode())
+        for send in [each for each in running if run and each is run.send_progress] or running[-1:]:
+            for at in range(0, len(text), PROGRESS_CHARACTERS_MAX):
+                send(text[at : at + PROGRESS_CHARACTERS_MAX])
 
     def ask(self, question: str, type: str = "text", fields: Iterable[Json] = ()) -> Wait:
         """Sends a question to the person. `await` gives their next text, or their next object of this `type`.

@@ -41,14 +41,17 @@ class Person:
         kind = where.name.partition("/")[0]
         if f"{kind}/{type}" not in self._world._bots[where.bot].describe().get("open_to_clients", ()):
             raise AssertionError(f'bot {where.bot} has no kind "{kind}" that lists "{type}" in open_to_clients')
+        headers = {**(headers or {}), "signet-received-ms": str(self._world.now_ms)}
         call = {"kind": "call", "call": CLIENT_CALL + next(self._world._count), "deadline_ms": NO_DEADLINE}
-        self._post(where, what, type, **call, headers={name.lower(): text for name, text in (headers or {}).items()})
+        self._post(where, what, type, **call, headers={name.lower(): text for name, text in headers.items()})
 
     def uses_callback(self, url: str, what: Any) -> None:
         """Posts a JSON value to a URL from `c.callback`."""
         self._world.settle()
         where, type = take_callback(self._world._conversations.values(), url, self._world.now_ms)
         self._post(where, what, type)
+        assert where.suspended
+        where.waiting[-1].callback_of = where.suspended.started_by
 
     def _post(self, to: Conversation, what: Any, type: str, **fields: Any) -> None:
         body = what if type == "text" or isinstance(what, bytes) else json.dumps(what)

@@ -18,7 +18,8 @@ LATE_ANSWER = "the actor has completed this call after the caller's deadline; dr
 NO_CALLER = "no handler waits for the end of this call; drop this letter"
 JOURNAL_DELETED = "the journal of this handler was deleted by erasure or retention; drop this letter"
 MAIL_ERASED = "the content of this mail was erased with its person, so no handler can run; drop this letter"
-REJECTIONS = (LATE_ANSWER, NO_CALLER, JOURNAL_DELETED, MAIL_ERASED)
+UNAWAITED_CALLBACK = "a callback was used, but its handler ended without waiting for that signal; drop this letter"
+REJECTIONS = (UNAWAITED_CALLBACK, LATE_ANSWER, NO_CALLER, JOURNAL_DELETED, MAIL_ERASED)
 
 
 def id_of(name: str) -> str:
@@ -51,6 +52,7 @@ class Task:
     letter: Letter | None = None
     schedule: Json | None = None  # of a recurring timer
     operator_cancels: Task | None = None  # the task that has started the invocation
+    callback_of: Task | None = None  # only the invocation that this task has started may take the signal
     step: StepAttempts | None = None  # it is the next attempt of this step, and no turn
 
     @property
@@ -97,6 +99,7 @@ class Invocation:
         return (
             is_open
             and not task.letter
+            and task.callback_of in (None, self.started_by)
             and mail["type"] in self.update["signals"]
             and mail["bot"] in ("", *self.update["senders"])
         )

@@ -12,7 +12,17 @@ from .handler_cache import Journal
 from .limits import KIB, find_excess, row_size
 from .programs import CRASH_RATE, QUERY_URL
 from .records import DISCARDS_LATE_ANSWER, JOURNAL_DELETED, LATE_ANSWER, MAIL_ERASED, NEVER, NO_CALLER
-from .records import QUESTION_TIMER, Attempts, Conversation, Invocation, Json, Letter, Task, backoff_ms
+from .records import (
+    QUESTION_TIMER,
+    UNAWAITED_CALLBACK,
+    Attempts,
+    Conversation,
+    Invocation,
+    Json,
+    Letter,
+    Task,
+    backoff_ms,
+)
 from .steps import Steps
 
 TURNS_AT_ONCE_MAX = 100_000
@@ -87,6 +97,8 @@ class Turns(Steps):
                 self._end_task(where, task)
             else:
                 self._add_letter(where, task, None, {"error": LATE_ANSWER})
+        elif task.callback_of:
+            self._add_letter(where, task, None, {"error": UNAWAITED_CALLBACK})
         elif resumed and resumed.steps == []:
             self._add_letter(where, task, None, {"error": NO_CALLER})
         elif resumed and resumed.steps is None:

@@ -12,7 +12,6 @@ import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 import { findSetting } from './recorded-settings.js'
-import { PROGRESS_BYTES_MAX } from './protocol.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { checkSchedule } from './schedule.js'
 import { makePolicy, type StepOptions } from './step-function.js'
@@ -340,13 +339,11 @@ export class Context<State = unknown> {
   progress(text: string): void {
     if (this.#execution.now.step === undefined)
       throw new BotError('c.progress works only in the function of a step; use c.run, or send a message')
-    if (typeof text !== 'string' || Buffer.byteLength(text) > PROGRESS_BYTES_MAX)
-      throw new BotError(`c.progress takes a text of at most ${PROGRESS_BYTES_MAX} bytes`)
     // A shared connection can call back in the asynchronous context of another user's step.
     const diagnostics = Diagnostics.current
     const running = this.#execution.runningSteps
     const own = diagnostics?.handler === this.#execution ? diagnostics : [...running].at(-1)
-    own?.sendProgress?.(toUnicode(text))
+    for (const part of toUnicode(String(text ?? '')).match(/.{1,1024}/gsu) ?? []) own?.sendProgress?.(part)
   }
 
   /** A durable sleep. The actor handles nothing else meanwhile. */

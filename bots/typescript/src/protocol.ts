@@ -3,7 +3,6 @@
 export const CONTRACT = 3
 export const DEADLINE_TIMER = 'signet:call'
 export const CALLBACK_TIMER = 'signet:callback '
-export const PROGRESS_BYTES_MAX = 4096
 export const AWAITS_GROUP = 'signet:wait'
 export const WAITS_MAX = 100
 /** Of c.all, which starts them over several turns. */

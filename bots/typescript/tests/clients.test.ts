@@ -28,3 +28,19 @@ test('a failed test shows the message of the error', async () => {
   const { alice } = start(() => Promise.reject(new RangeError('no amount')))
   await assert.rejects(alice.got(), /RangeError\nmessage: no amount/)
 })
+
+test('a callback does not answer the next invocation', async () => {
+  const bot = new Bot('subject')
+  bot.actorKind('order', { openToClients: ['text'] }).on('text', async (c) => {
+    c.reply(c.callback('Decide'))
+    c.state = await (c.text === 'sleep' ? c.sleep(1000) : c.signal('Decide'))
+  })
+  const world = new World(bot)
+  world.config.callback_url = '/callbacks'
+  const web = world.user('web')
+  for (const text of ['sleep', 'wait']) web.requests('order/1', text)
+  await web.usesCallback(await web.got(), 'first')
+  await world.advance(1000)
+  await web.usesCallback(await web.got(), 'second')
+  assert.match((await world.deadLetters())[0]?.error ?? '', /a callback was used/)
+})

@@ -39,6 +39,19 @@ class Clients(unittest.TestCase):
         world.config.update(webhook_secret="s", callback_url="/callbacks")
         world.explore(10, scenario)
 
+    def test_a_callback_does_not_answer_the_next_invocation(self):
+        world = World(runpy.run_path(pathlib.Path(__file__).parents[1] / "support/desk_bot.py")["bot"])
+        world.config["callback_url"] = "/callbacks"
+        web = world.user("web")
+        web.requests("job/1", "callback 1000 Go")
+        web.requests("job/1", "callback 1000")
+        web.uses_callback(web.got(), "first")
+        web.requests("job/1", None, "Go")
+        web.got("")
+        web.uses_callback(web.got(), "second")
+        self.assertEqual(world.state("job", "1"), "second")
+        self.assertIn("a callback was used", world.dead_letters()[0]["error"])
+
     def test_an_error_has_its_message_and_a_print_appears_once(self):
         async def handler(c):
             print("one\ntwo")

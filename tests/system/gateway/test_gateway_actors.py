@@ -96,6 +96,24 @@ class Actors(GatewayTest):
         wait_for("the signal", lambda: self.state("once") == {"n": str(statuses.index(200))})
         self.stranger.request("GET", path, status=410)
 
+    def test_a_callback_does_not_answer_the_next_invocation(self):
+        first, once = self.ask("two", "callback 3600000 Go"), {"Idempotency-Key": "2"}
+        self.client.request("POST", f"{JOB}two", b"callback 3600000", once)
+        self.stranger.request("POST", first, b'"first"')
+        self.client.request("POST", f"{JOB}two?type=Go", b"0")
+        self.stranger.request("POST", self.ask("two", "callback 3600000", once), b'"second"')
+        wait_for(
+            "a dead letter", lambda: "a callback was used" in str(self.order("invocation", "list", "--search", "two"))
+        )
+        self.assertEqual(self.state("two"), "second")
+
+    def test_a_delayed_request_has_its_arrival_time_and_its_refusal_is_logged(self):
+        self.order("bot", "pause", "desk")
+        link = self.client.request("POST", f"{JOB}late?wait=0", b"fresh", status=202).json["id"]
+        self.order("bot", "resume", "desk")
+        self.assertIn("It has waited.", self.client.wait_for_inbox(1)[0]["text"])
+        wait_for("the warning", lambda: f"signet trace {link}" in self.node.words())
+
     def test_a_callback_ends_with_its_time_and_with_its_invocation(self):
         self.stranger.request("POST", self.ask("expired", "callback 0"), status=410)
         old = self.ask("killed", "callback 3600000")

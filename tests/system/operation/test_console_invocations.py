@@ -1,4 +1,7 @@
-"""The console's pages on invocations in a real browser. SIGNET_SCREENSHOT names a file for the picture in the manual."""
+"""The console's pages on invocations, and the page of a callback, in a real browser.
+
+SIGNET_SCREENSHOT names a file for the picture in the manual.
+"""
 import json
 import os
 import pathlib
@@ -7,10 +10,14 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
 import browser
 from commands import binary
+from described_http import Client
 from desk import PROGRAM, Desk, line_of
+from gateway_fixture import Gateway
 from node import Node
+from processes import wait_for
 from talking import Talking
 
 HOSTILE = "<img src=x onerror=alert(1)>'; touch $HOME\"&view=x"
@@ -72,6 +79,20 @@ class Console(Desk, Talking):
         self.page.run("document.forms[0].search.value = '4711'; document.forms[0].requestSubmit()")
         self.page.wait("document.querySelectorAll('tbody tr').length === 1")
         self.assertEqual(self.page.complaints, [])
+
+    def test_the_button_of_a_callback_page_sends_the_answer(self):
+        gateway = Gateway(self.node, [self.node.url])
+        self.addCleanup(gateway.shut_down)
+        client = Client(gateway, gateway.add_account("web", "--allow", "desk", "--callbacks"))
+        gateway.start()
+        self.order("bot", "config", "desk", "callback_url=" + gateway.url("/callbacks/web/desk"))
+        url = client.request("POST", "/v1/actors/desk/job/1?wait", b"callback 3600000").json["reply"]["text"]
+        self.page = self.enterContext(browser.Page(url + "?approve=yes"))
+        self.sees("approve: yes")
+        self.page.press("Tab")
+        self.page.press("Enter", "\r")
+        wait_for("the signal", lambda: client.request("GET", "/v1/queries/desk/job/1/state").json == {"approve": "yes"})
+        self.sees("Your answer was delivered.")
 
     def test_without_the_link_no_key_is_visible(self):
         self.start("retrying", "secret-key")

@@ -51,6 +51,12 @@ class Invocations(Desk, Operating):
         wait_for("that each actor continues", lambda: len(self.inbox("bob")) == len(STATES))
         self.assertEqual([each["actor"] for each in self.listed() if each["state"] != "dead"], ["job/calling-callee"])
         self.assertIn("no invocation in progress", self.try_order("invocation", "kill", "desk", "job/waiting").stderr)
+        letters = {each["actor"]: each["letter"] for each in self.listed("--state", "dead")}
+        self.assertIn(
+            "the kill has ended its wait", self.try_order("bot", "retry", "desk", letters["job/running"]).stderr
+        )
+        self.order("bot", "retry", "desk", letters["job/failing"])
+        self.wait_for_state("job/failing", "retrying")
         self.node.stop()
         self.assertIn("OK", self.signet("verify", self.node.data).stdout)
 

@@ -92,7 +92,7 @@ class Export(Desk, Operating):
         client = Client(gateway, gateway.add_account("web", "--allow", "desk"))
         gateway.start()
         headers = {"traceparent": f"00-{TRACE}-{PARENT}-01", "Idempotency-Key": "1"}
-        client.request("POST", "/v1/actors/desk/job/oslo?wait=0", b"saga", headers)
+        client.request("POST", "/v1/actors/desk/job/oslo?wait=0", b"saga", headers, 202)
         self.wait_for_state("job/oslo-hotel", "waiting")
         self.cluster.leader().kill()
         self.node = self.cluster.leader()

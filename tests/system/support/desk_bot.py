@@ -42,9 +42,11 @@ async def work(c):
         c.effect("charge", lambda key: charge(c))
     elif c.text == "refuse":
         c.refuse("Not today.")
+    elif c.text == "fresh":
+        c.validate(c.now_ms - int(c.header("signet-received-ms")) < 1000, "It has waited.")
     elif c.text.startswith("callback"):
         c.reply(c.callback("Decide", int(c.text.split()[1])))
-        c.state = await c.signal("Decide")
+        c.state = await c.signal("Go" if c.text.endswith("Go") else "Decide")
         return
     elif c.text == "saga":
         await run_saga(c)

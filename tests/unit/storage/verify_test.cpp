@@ -180,6 +180,7 @@ struct sample {
     turns[1].marks = {.journal = journal_change::begins, .begun = true};
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
     world.apply(retention_entry({.what = kind::person, .node = "a", .who = world.join().id()}));  // its purge stays queued
+    world.apply(level_raised_entry(4));  // lists the open invocations
   }
 
   /// Rows of records that are pruned, and still lie in the log.

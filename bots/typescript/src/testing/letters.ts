@@ -6,6 +6,7 @@ import { endsWait, type Actor, type Letter, type Task } from './model.js'
 /** The errors of the dead letters that only report something, and that no retry can resolve. */
 export const REPORTS = {
   lateAnswer: "the actor has completed this call after the caller's deadline; drop this letter",
+  unawaitedCallback: 'a callback was used, but its handler ended without waiting for that signal; drop this letter',
   journalDeleted: 'the journal of this handler was deleted by erasure or retention; drop this letter',
   mailErased: 'the content of this mail was erased with its person, so no handler can run; drop this letter'
 }

@@ -24,6 +24,8 @@ export interface Task {
   isOptional?: boolean
   /** The dead letter that this task retries. */
   letter?: Letter
+  /** Only the invocation that this task has started may take the signal. */
+  callbackOf?: Task
   /** The rule of a recurring timer. */
   schedule?: TimerChange
 }
@@ -193,7 +195,8 @@ export class Actor {
   }
 
   #nextInWait(wait: Invocation['wait'], now: number): Task | undefined {
-    const signals = wait.signals ? this.waiting.filter((task) => isSignal(wait, task, now)) : []
+    const isOwn = ({ callbackOf }: Task) => !callbackOf || callbackOf === this.suspended?.origin
+    const signals = wait.signals ? this.waiting.filter((task) => isOwn(task) && isSignal(wait, task, now)) : []
     return [...signals, ...wait.attempts].concat(wait.deadline ?? []).sort((left, right) => left.due - right.due)[0]
   }
 }

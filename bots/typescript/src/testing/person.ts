@@ -46,6 +46,7 @@ export class Person {
     const [kind] = splitOnce(actor, '/')
     if (!this.#cluster.newestOf(this.bot).describe().open_to_clients?.includes(`${kind}/${type}`))
       fail(`bot ${this.bot} has no kind "${kind}" that lists "${type}" in openToClients`)
+    headers = { ...headers, 'signet-received-ms': String(this.#cluster.now) }
     this.#post(this.bot, {
       kind: 'call',
       actor,
@@ -62,6 +63,7 @@ export class Person {
     await this.#world.settle()
     const { actor, type } = takeCallback(this.#cluster, url)
     this.#post(actor.bot, { kind: 'tell', actor: actor.name, type, text: JSON.stringify(value) })
+    for (const signal of actor.waiting.slice(-1)) signal.callbackOf = actor.suspended?.origin
   }
 
   /** Connects one more device. Bots with which the person has spoken learn when the first connects and the last leaves. */

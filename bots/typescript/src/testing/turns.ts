@@ -57,6 +57,8 @@ async function start(cluster: Cluster, actor: Actor, task: Task): Promise<void> 
     const isReported = mail?.kind === 'answer' && !task.isOptional && (mail.call ?? 0) < RACING
     if (isReported) addLetter(cluster, actor, task, { error: REPORTS.lateAnswer }, false)
     endTask(cluster, actor, task)
+  } else if (task.callbackOf) {
+    reject(cluster, actor, task, undefined, REPORTS.unawaitedCallback)
   } else if (resumed && !resumed.steps) {
     reject(cluster, actor, task, resumed, REPORTS.journalDeleted)
   } else if (mail && !mail.type && mail.kind !== 'refusal') {

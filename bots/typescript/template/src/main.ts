@@ -1,4 +1,5 @@
 // The entry point that a node starts. Tests import bot.ts instead.
-import { bot } from './bot.js'
+process.setSourceMapsEnabled(true) // Errors then name the TypeScript lines of the modules that are loaded afterwards.
+const { bot } = await import('./bot.js')
 
 await bot.run()

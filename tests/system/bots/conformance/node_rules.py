@@ -17,7 +17,7 @@ class NodeRules(Scenario):
             self.says(["try", self.a, [["print", self.a], *steps, ["refuse", "No."]]], SAY)
             self.gets("failed: No.")
         self.says(["call", self.a, [["print", self.c]]])
-        _, without_tell, with_tell = self.log_with(self.c).split(self.a)
+        _, without_tell, with_tell = self.log_with(self.c).split(self.a + "\n")
         self.assertNotIn("discarded its tells", without_tell)
         self.assertRegex(with_tell, "a handler of the kind box .* discarded its tells to box;")
 
