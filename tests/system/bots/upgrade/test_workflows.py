@@ -87,10 +87,13 @@ class Workflows(Operating):
             node.stop()
             self.serving(*self.cluster.members)
             if node is self.node:  # a step fails visibly in a mixed cluster, and can be retried afterwards
+                self.assertIn("feature level 4", self.try_order("invocation", "list").stderr)
                 self.deploy("early")
                 self.send("alice", "early", "R")
                 wait_for("a dead letter", lambda: self.order("bot", "dead-letters", "early")[0])
         self.wait_for_level(4)
+        states = {each["actor"]: each["state"] for each in self.order("invocation", "list", "jobs")[0]["invocations"]}
+        self.assertEqual((states["job/" + JOBS[-1]], set(states.values()) - {"retrying"}), ("retrying", {"calling"}))
         self.order("bot", "retry", "early", "--all")
         self.deploy("jobs")
         for job in JOBS[-2:]:  # the new SDK resumes the journals of the old one
@@ -99,6 +102,7 @@ class Workflows(Operating):
         self.order("actor", "resume", "jobs", "gate/closed")
 
         wait_for("the replies", lambda: len(self.inbox("alice")) >= len(JOBS) + 2, 150)
+        self.assertEqual(self.order("invocation", "list")[0]["invocations"], [])
         self.assertCountEqual(self.inbox("alice"), ["G", "R", *JOBS])
         expected = {(job, name): 1 for job in ["R", *JOBS] for name in job if name not in "GS"}
         self.assertEqual(collections.Counter(each[:2] for each in self.requests if each[3]), expected)
