@@ -249,6 +249,7 @@ export class Device {
         this.outcomes.whenReported()
       ]
       await Promise.race([Promise.all(unfinished), late])
+      await this.uploads.whenStored()
       await this.attachment.connection?.close(error)
     }
     await this.stop(error)

@@ -12,7 +12,9 @@ export function expiryOfText(text) {
 
 /**
  * Posts that wait for their key and parts of a handover are included, because their expiry is not visible yet.
+ * So is a recovery key, which must also leave no bytes on the disk.
  * @param {string} key
  * @param {string} text
  */
-export const mayHoldExpiringText = (key, text) => /^(held|handover)\//.test(key) || expiryOfText(text) !== undefined
+export const mayHoldExpiringText = (key, text) =>
+  /^(held\/|handover\/|unreturned$)/.test(key) || expiryOfText(text) !== undefined

@@ -25,10 +25,13 @@ const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
  *   entry        the seed of an invitation or a recovery key, which logs in until this device's own key is published; then `spent` is removed
  *   joined       of a later device: {as: the key that it came by, handed: position up to which history is handed over, old: end of the inbox then,
  *                read: how far other devices had read, entered: end of the inbox when its own key was published, expectsHistory}
+ *
+ * The row `unreturned` has the recovery keys that may be published, and that makeRecoveryKey() has not returned.
  */
 export class Self {
   #device
   #inTurn = inTurn()
+  #oneRecoveryKeyAtATime = inTurn()
   /** @type {string} */
   permalink
   /** @type {Pair} */
@@ -261,26 +264,42 @@ export class Self {
   }
 
   /** @param {{ history?: boolean, replace?: string }} how */
-  async makeRecoveryKey({ history = false, replace }) {
-    const { account, keys, readers, messenger } = this.#device
+  makeRecoveryKey(how) {
+    return this.#oneRecoveryKeyAtATime(() => this.#makeRecoveryKey(how))
+  }
+
+  /** @param {{ history?: boolean, replace?: string }} how */
+  async #makeRecoveryKey({ history = false, replace }) {
+    const { account, directory, keys, readers, messenger, state } = this.#device
     const connection = await this.#attachedForHandover()
     await readers.refresh(connection, [])
     if (!readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not support recovery keys yet')
     const paper = makePaper(this.permalink)
-    const also = replace ? readPaper(replace).pair : undefined
+    const { paper: current, devices } = await this.#newest(connection)
+    /** @type {string[]} */
+    const unreturned = state.get('unreturned') ?? []
+    const also = [...(replace ? [replace] : []), ...unreturned]
+      .map((text) => readPaper(text).pair)
+      .find(({ publicKey }) => hex(publicKey) === current)
+    if (current && !also) throw wrong('There is a recovery key. To make another, pass it as `replace`')
+    await state.save({ unreturned: [...unreturned, paper.text] })
     const recovery = join(paper.pair.publicKey, lock(paper.lockKey, unhex(this.stored.update ?? '')))
     // Once it is published it must reach its owner, since nothing else can replace it.
     const unsure = (error) => {
       throw Object.defineProperty(error, 'recoveryKey', { value: paper.text })
     }
     await this.#change(connection, { add: paper.pair, also, equals: true, recovery }).catch(unsure)
-    if (also) await this.#change(connection, { remove: hex(also.publicKey) }).catch(unsure)
+    // An interrupted call may have left the key that it was replacing.
+    const replaced = devices.filter((key) => directory.versions(this.permalink).some((each) => each.paper === key))
+    for (const remove of replaced) await this.#change(connection, { remove }).catch(unsure)
     if (history)
       await keys
         .publish(connection, paper.pair, paper.reading)
         .then(() => messenger?.handover.giveToRecoveryKey(hex(paper.pair.publicKey)))
         .catch(unsure)
     await account.save(connection)
+    // The application must have the key before this write, so it is not awaited.
+    state.shred({ unreturned: null })
     return paper.text
   }
 

@@ -507,3 +507,47 @@ test('a store that is restored from before its first message reads the inbox fro
   await found.close()
   await has(await open({ store: backup }), 'read once')
 })
+
+test('makeRecoveryKey() can be repeated after a crash at any write', async (t) => {
+  const open = peopleAt(t, node)
+  for (let writes = 0, isComplete = false; !isComplete; writes++) {
+    const disk = memoryStore()
+    let left = Infinity
+    const write = async (changes) => {
+      if (--left < 0) throw new Error('the page has been closed')
+      return disk.write(changes)
+    }
+    const first = await open({ store: { ...disk, write } })
+    first.on('error', () => {})
+    let known = await first.makeRecoveryKey()
+    await first.lookup(first.permalink)
+    left = writes
+    known = await first.makeRecoveryKey({ replace: known, history: true }).catch(() => known)
+    isComplete = left >= 0
+    await first.close().catch(() => {})
+
+    const store = await backupOf(disk)
+    const again = await open({ store })
+    const recoveryKey = await again.makeRecoveryKey({ replace: known })
+    await assert.rejects(again.makeRecoveryKey(), /There is a recovery key/)
+    assert.deepEqual((await again.lookup(again.permalink)).devices, [again.device])
+    await again.close()
+    assert.ok(!JSON.stringify(await store.load()).includes(recoveryKey))
+    assert.equal((await open({ recoveryKey })).permalink, first.permalink)
+  }
+})
+
+test('close() waits until a file is in the store, and the next run sends it', async (t) => {
+  const open = peopleAt(t, node)
+  const file = new Blob(['contract'])
+  const keepFile = (id) => new Promise((resolve) => setTimeout(resolve, 300, id))
+  const store = { ...memoryStore(), keepFile, findFile: async () => file }
+  const [alice, bob] = [await open({ store }), await open()]
+  const received = next(bob, 'message')
+  const sending = assert.rejects(alice.send(bob.permalink, file, { name: 'contract.txt' }), { code: 'closed' })
+  assert.equal(alice.pending, 1)
+  await Promise.all([alice.close(), sending])
+  assert.equal((await rowsOf(store, 'upload/')).length, 1)
+  await open({ store })
+  assert.equal((await received).file.name, 'contract.txt')
+})

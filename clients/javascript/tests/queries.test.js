@@ -58,3 +58,12 @@ test('a query is repeated if the client ends its connection, as it does after a 
   assert.equal(await me.query(bot, 'echo', { text: 'again' }), 'again')
   assert.equal(mock.calls.filter((call) => call.arguments[1] === 'query').length, 2)
 })
+
+test('the progress of a step arrives as its own event', async (t) => {
+  const program = fileURLToPath(new URL('../../../tests/system/support/desk_bot.py', import.meta.url))
+  const desk = JSON.parse(await node.run(['bot', 'deploy', program, '--data', node.path('data'), '--json'])).identity
+  const me = await peopleAt(t, node)()
+  const progress = next(me, 'progress')
+  const { link } = await me.send(desk, 'progress 1', { privacy: 'off' })
+  assert.deepEqual(await progress, { bot: desk, replyTo: link, text: 'half' })
+})

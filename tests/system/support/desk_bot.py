@@ -48,6 +48,8 @@ async def work(c):
         c.reply(c.callback("Decide", int(c.text.split()[1])))
         c.state = await c.signal("Go" if c.text.endswith("Go") else "Decide")
         return
+    elif c.text == "progress":
+        await c.run("work", lambda key: c.progress("half"))
     elif c.text == "saga":
         await run_saga(c)
     c.reply(f"{c.text} {c.state} for {c.user}")

@@ -22,6 +22,8 @@ const givesWayMs = 200
 export class Uploads {
   #device
   #left = []
+  /** The files that are being copied into the store, by id. @type {Map<string, Promise<string | undefined>>} */
+  #storing = new Map()
   /** The uploads of earlier runs that have not reached the outbox, by id. @type {Map<string, { upload: Upload, stop: AbortController }>} */
   #earlier = new Map()
   #trees = new Map() // print → the last one that is being made of it
@@ -32,7 +34,12 @@ export class Uploads {
   }
 
   get pending() {
-    return this.#device.state.under('upload/').length
+    return this.#device.state.under('upload/').length + this.#storing.size
+  }
+
+  /** Resolves when the store has each file that the application has passed to send(). */
+  whenStored() {
+    return Promise.all(this.#storing.values())
   }
 
   load() {
@@ -75,7 +82,13 @@ export class Uploads {
       text: how.text
     }
     const id = hex(random(16))
-    const place = await store.keepFile?.(id, source).catch(() => undefined)
+    // Without a copy, the file is still sent in this run, and the next run reports it as refused.
+    this.#storing.set(
+      id,
+      store.keepFile?.(id, source).catch(() => undefined)
+    )
+    const place = await this.#storing.get(id)
+    this.#storing.delete(id)
     const upload = { draft, card, place, print: hex(hash('file', JSON.stringify([source.name, source.size]))) }
     await state.save({ [`upload/${id}`]: upload })
     return this.#run(id, upload, source, how, true)
