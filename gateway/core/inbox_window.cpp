@@ -22,7 +22,7 @@ inbox_window::inbox_window(account_context& context)
 
 void inbox_window::add_from_start(const consumer_ptr& consumer) {
   add(consumer);
-  is_idle_ = is_idle_ && !consumer->wants_progress(); // the next step subscribes to it
+  must_follow_progress_ = must_follow_progress_ || consumer->wants_progress();
   settle_acknowledged();
   if (context_.now() > cache_expires_)
     drop_cache();
@@ -121,7 +121,8 @@ void inbox_window::advance() {
   const bool must_save =
       !to_save_.empty() || std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
   const bool must_run = must_save || (is_connected_ && context_.is_due(next_keep_alive_));
-  const bool may_read = !is_idle_ || must_rewind_ || consumers_.seeks_end() || !sought_.empty() || is_cursor_behind_;
+  const bool may_read = !is_idle_ || must_rewind_ || must_follow_progress_ || consumers_.seeks_end() ||
+                        !sought_.empty() || is_cursor_behind_;
   if (const bool wants = (must_run || may_read) && wants_messages(); wants || must_run)
     start_step(wants);
 }
@@ -156,6 +157,7 @@ void inbox_window::start_step(bool wants) {
   request.discards_waiting = wants && has_paused_too_long();
   request.wants_messages = wants;
   request.wants_progress = consumers_.wants_progress();
+  must_follow_progress_ = false;
   if (request.discards_waiting)
     pause_ = {};
   request.finds_end = wants && (consumers_.seeks_end() || !sought_.empty() || is_cursor_behind_);

@@ -71,6 +71,7 @@ private:
   std::size_t cache_bytes_ = 0;
   deadline cache_expires_{};
   bool is_cache_complete_ = true, must_rewind_ = false;
+  bool must_follow_progress_ = false; ///< a stream has opened since the last step began
   /// The time for which deliveries have waited in the connection without being read, since it was last empty.
   struct reading_pause {
     std::uint64_t total_ms = 0;
