@@ -88,7 +88,7 @@ class Kind:
     def _find_handler(self, request: Json) -> tuple[Handler, Json]:
         usual: Handler = _skip
         if "timer" in request:
-            if request["timer"]["name"].startswith(CALLBACK_TIMER):  # a callback has expired
+            if re.fullmatch(CALLBACK_TIMER + ".{32}", request["timer"]["name"]):  # a callback has expired
                 return _skip, {}
             wanted = ["timer:" + request["timer"]["name"], "timer:"]
             usual = _raising(Error('this bot has no handler for that timer; declare one with on("timer:NAME")'))

@@ -137,7 +137,7 @@ export class Kind<State = unknown> {
       return routes.get(message.type) ?? routes.get('message') ?? { handler: () => reportUnhandled(message.type) }
     if (presence) return routes.get(presence.online ? 'online' : 'offline') ?? skip
     if (!timer) return routes.get('sealed') ?? skip
-    if (timer.name.startsWith(CALLBACK_TIMER)) return skip // A callback has expired.
+    if (timer.name.slice(0, -32) === CALLBACK_TIMER) return skip // A callback has expired.
     return (
       routes.get(`timer:${timer.name}`) ?? routes.get('timer:') ?? failWith('this bot has no handler for that timer')
     )

@@ -52,6 +52,14 @@ class Clients(unittest.TestCase):
         self.assertEqual(world.state("job", "1"), "second")
         self.assertIn("a callback was used", world.dead_letters()[0]["error"])
 
+    def test_a_timer_that_only_begins_like_a_callback_reaches_its_handler(self):
+        bot = signet_bot.Bot("subject")
+        bot.on("text")(lambda c: c.remind("signet:callback 7", 0))
+        bot.on("timer:")(lambda c: c.reply("due"))
+        alice = World(bot).user("alice")
+        alice.sends("")
+        alice.got("due")
+
     def test_an_error_has_its_message_and_a_print_appears_once(self):
         async def handler(c):
             print("one\ntwo")

@@ -4,7 +4,7 @@ import concurrent.futures
 import unittest
 import urllib.parse
 
-from described_http import Client
+from described_http import DESCRIPTION, Client
 from gateway_fixture import GatewayTest
 
 from desk import PROGRAM
@@ -33,6 +33,20 @@ class Actors(GatewayTest):
 
     def state(self, key):
         return self.client.request("GET", f"/v1/queries/desk/job/{key}/state").json
+
+    def test_every_described_operation_works(self):
+        (hook,) = self.gateway.command("gateway", "hook", self.client.account.name, "all", "--to", "desk/job/any")
+        callback = self.ask("all", "callback 3600000")
+        self.assertEqual(self.state("all"), 1)
+        for method in "GET", "POST":
+            self.client.request(method, callback)
+        self.assertIn(self.client.request("POST", hook["path"], b"hi", status=None).status, (200, 202))
+        described = [
+            each for item in DESCRIPTION["paths"].values() for key, each in item.items() if key != "parameters"
+        ]
+        self.assertEqual(
+            self.client.operations, {each["operationId"] for each in described if "Actors" in each["tags"]}
+        )
 
     def test_a_repeated_request_runs_once_and_the_handler_sees_the_account(self):
         key, once = urllib.parse.quote("a/b ü?", safe=""), {"Idempotency-Key": "1"}
