@@ -3,7 +3,7 @@ file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 # What actors decide, without actors: plain C++, which the simulator runs in virtual time (tests/simulation).
 set(decisions
   bots/bot_core.cpp bots/stored_bot.cpp bots/queries/query_rules.cpp requests/request_progress.cpp clock/judged_clock.cpp
-  delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
+  delivery/inbox_readers.cpp delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
   session/core_flow.cpp session/login.cpp session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
   session/stored_reads.cpp session/ordered_input.cpp replica/read_barrier.cpp delivery/unwritten.cpp supervision/backoff.cpp)
@@ -26,7 +26,7 @@ signet_merge_directories(signet_decisions session clock delivery fanout replica 
 signet_merge_directories(signet_decisions bots dispatch queries records scheduler)
 signet_merge_directories(signet_actors admin actors clock healing retention sealing supervision)
 signet_merge_directories(signet_actors bots bridge files hosting http listeners process queries requests sandbox security)
-signet_merge_directories(signet_actors session delivery fanout links replica sender tracing)
+signet_merge_directories(signet_actors session delivery fanout links push replica sender tracing)
 signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
 signet_precompile(signet_actors caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
   caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)

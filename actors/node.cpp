@@ -1,6 +1,7 @@
 #include "actors/node.hpp"
 
 #include "actors/admin/draining.hpp"
+#include "actors/admin/initial_admission.hpp"
 #include "actors/admin/metrics.hpp"
 #include "actors/admin/routes.hpp"
 #include "actors/bots/sandbox/sandbox.hpp"
@@ -75,12 +76,13 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   storage::replicator_options replicating;
   replicating.store = how;
   replicating.store.early_answers = true; // sessions and admin routes wait at s->barrier
+  replicating.store.readers = s->inboxes;
   replicating.node = settings.name;
   replicating.process = random_id<peer::process_id>(system_random());
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
   replicating.first_forward = read_u64(drawn.data());
-  replicating.files = [at = s.get()](const storage::file_question& asked) { return at->files->judge(asked, at->store->store(), at->clock->steady()); };
+  replicating.files = [at = s.get()](const storage::file_guard_request& asked) { return at->files->judge(asked, at->store->store(), at->clock->steady()); };
   auto opened = storage::replicator::open(replicating, system_clock().steady(), system_clock().wall());
   if (!opened)
     return tl::make_unexpected(opened.error());
@@ -114,7 +116,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   if (settings.nodes.size() > 1)  // the clock may have been corrected since; a single node asks its operator about that
     restore_time = std::min(restore_time, system_clock().wall());
   s->clock = std::make_unique<node_clock>(settings.name, settings.data, log_time, restore_time);
-  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed();
+  s->awaits_admission = awaits_admission_policy(settings, s->store->store());
+  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed() || s->awaits_admission;
   s->look_at_clocks();
 
   // 2. the secret of the cluster, and from it the keys of the bots
@@ -225,6 +228,7 @@ void node::stop() {
   if (s.peers)
     s.peers->stop();
   s.files->lead_to({});
+  s.barrier->on_request(nullptr);
   s.system.reset();
   s.disk_watch.reset();
   s.store.reset();  // first: the links wait for a name that is being looked up, and the next node for this lock

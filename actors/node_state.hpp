@@ -15,6 +15,7 @@
 #include "actors/links/peering.hpp"
 #include "actors/listeners/client_listeners.hpp"
 #include "actors/node.hpp"
+#include "actors/push/push_service.hpp"
 #include "actors/requests/bot_query.hpp"
 #include "actors/retention/reaper.hpp"
 #include "actors/session/admission.hpp"
@@ -37,6 +38,7 @@ struct node::state {
   std::shared_ptr<const signing_key> key, sealing_key;
   std::shared_ptr<storage::replicator> store;
   std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
+  std::shared_ptr<inbox_readers> inboxes = std::make_shared<inbox_readers>(barrier);
   std::unique_ptr<node_clock> clock;
   std::optional<restore_gate> restored;
   space_reclaimer reclaimer;
@@ -45,6 +47,7 @@ struct node::state {
   reader_watch readers;
   growth_watch growth;
   backup_schedule backups;
+  std::atomic<bool> awaits_admission{false};
   console_links links;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
@@ -55,6 +58,7 @@ struct node::state {
   });
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>(settings);
   std::shared_ptr<query_service_handle> queries = std::make_shared<query_service_handle>();
+  std::shared_ptr<push_service> push = std::make_shared<push_service>(settings);
   caf_config config;
   std::optional<caf::actor_system> system;
   supervision::directory services, bot_runners;
@@ -82,9 +86,9 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings,         cluster,   *key,     store->store(), trusted,  *clock,   door, peers.get(),
-            disk_watch.get(), readers,   growth,   *live,          stopping, *system,  root, services,
-            *files,           *restored, *queries, bot_runners,    backups,  *barrier, links};
+    return {settings,         cluster,   *key,     store->store(), trusted,  *clock,   door,  peers.get(),
+            disk_watch.get(), readers,   growth,   *live,          stopping, *system,  root,  services,
+            *files,           *restored, *queries, bot_runners,    backups,  *barrier, links, *push};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

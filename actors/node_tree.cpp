@@ -1,4 +1,5 @@
 // The supervision tree of a node. ARCHITECTURE.md draws it.
+#include "actors/admin/initial_admission.hpp"
 #include "actors/admin/log_upkeep.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/admin/reporter.hpp"
@@ -6,6 +7,7 @@
 #include "actors/delivery/cursors.hpp"
 #include "actors/fanout/fanout.hpp"
 #include "actors/node_state.hpp"
+#include "actors/push/push_sender.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/sealing/prover.hpp"
 #include "actors/sealing/sealer.hpp"
@@ -46,9 +48,9 @@ child_specs node::state::tree() {
                                     manager.alive();
                                     look_at_clocks();
                                   },
-                                  [this] { return restored->is_closed(); }, barrier});
+                                  [this] { return restored->is_closed() || awaits_admission; }, barrier});
     if (peers)
-      peers->run(handle);
+      peers->run(handle, *store);
     return handle;
   }));
   out.push_back(worker("security", "security", [this](starting& at) {
@@ -126,12 +128,25 @@ child_specs node::state::jobs() {
       return recorder->poll(running()) ? std::chrono::microseconds{24h} : pause;
     }));
   }
+  if (awaits_admission)
+    out.push_back(supervision::periodic("admission-policy", {}, [this, start = clock->steady()] {
+      awaits_admission =
+          !poll_admission_policy(running(), std::chrono::milliseconds{value(clock->steady()) - value(start)});
+      return std::chrono::microseconds{awaits_admission ? 100ms : 24h};
+    }));
   if (!settings.tracing_endpoint.empty()) {
     const auto exporter = std::make_shared<span_exporter>(store->store(), settings.tracing_endpoint, stopping);
     out.push_back(supervision::periodic("span-export", look_period, [this, exporter] {
       return exporter->poll(query_replica(running()).leads_surely);
     }));
   }
+  // It also runs while Web Push is off, so that earlier subscriptions expire.
+  const auto pushes = std::make_shared<push_sender>(
+      push_sender_services{store->store(), *push, *clock, [this] { return query_replica(running()).leads_surely; },
+                           [this](bytes entry) {
+                             caf::anon_send(the_replica(), propose_entry{share(std::move(entry)), false, true});
+                           }});
+  out.push_back(supervision::periodic("push", look_period, [pushes] { return pushes->poll(); }));
   if (disk_watch)
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));
   return out;
@@ -197,6 +212,7 @@ caf::actor node::state::open_listeners(starting& at) {
   auto given = std::make_shared<session_services>();
   given->disk = &store->store();
   given->barrier = barrier;
+  given->inboxes = inboxes;
   given->senders = at.get<senders_actor>("senders");
   given->replica = the_replica();
   given->fanout = the_fanout();
@@ -213,6 +229,7 @@ caf::actor node::state::open_listeners(starting& at) {
   given->beside_log = beside_log;
   given->files = files;
   given->queries = queries;
+  given->push = push;
   given->signals = signals;
   given->clock = clock.get();
   given->doubted_time = [this] { return clock->doubted(); };

@@ -4,7 +4,7 @@ install(TARGETS bot_room RUNTIME DESTINATION lib/signet COMPONENT node)
 install(FILES tools/install/signet.bash DESTINATION share/bash-completion/completions RENAME signet COMPONENT node)
 install(FILES tools/install/_signet DESTINATION share/zsh/site-functions COMPONENT node)
 install(FILES tools/install/signet.fish DESTINATION share/fish/vendor_completions.d COMPONENT node)
-install(DIRECTORY tools/around/ DESTINATION share/signet/around USE_SOURCE_PERMISSIONS COMPONENT node)
+install(DIRECTORY tools/around/ DESTINATION share/signet/around USE_SOURCE_PERMISSIONS COMPONENT node PATTERN secrets EXCLUDE PATTERN .gitignore EXCLUDE)
 install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")" ALL_COMPONENTS)
 install(CODE [[
   set(manual "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/share/man/man1")

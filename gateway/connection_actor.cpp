@@ -44,7 +44,7 @@ public:
     if (!account_ && wrong.answer_as)
       peer_->refuse(*wrong.answer_as, wrong.reason, reason);
     end(wrong.reason, reason);
-    // The link has let go of this actor, and closes when the actor ends. The account must first say why.
+    // The link has released this actor, and closes when the actor ends. The account must first report the reason.
     self_->delayed_send(self_, std::chrono::seconds{account_ ? 5 : 0}, link_lost{});
   }
 

@@ -132,6 +132,12 @@ void running_gateway::state::start_actors() {
     return std::chrono::microseconds{1s};
   });
   caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(upkeep)});
+  if (!settings.backup.location.empty()) {
+    const auto job = std::make_shared<backup_job>(settings.access.home, settings.backup, shared.counts.backup_overdue_s,
+                                                  shared.is_stopping);
+    const auto backups = supervision::periodic("backups", {}, [job] { return job->poll(); });
+    caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(backups)});
+  }
   cluster.start();
 }
 

@@ -1,6 +1,8 @@
 #pragma once
-// The gateway: plain MQTT and HTTP for clients that cannot sign (docs/gateway.md). ARCHITECTURE.md shows its actors.
+// The gateway: plain MQTT and HTTP for clients that cannot sign (docs/clients/gateway.md). ARCHITECTURE.md shows its
+// actors.
 
+#include "gateway/backup_job.hpp"
 #include "gateway/relay/node_access.hpp"
 
 namespace signet::gateway {
@@ -11,6 +13,7 @@ struct gateway_settings {
   std::string mqtt{}, mqtts{}, ws{}, wss{}, http{}, https{};
   std::string certificate{}, key{};
   std::vector<std::string> origins{}; ///< of pages that may open a WebSocket
+  backup_plan backup{};
 };
 
 class running_gateway {

@@ -68,6 +68,7 @@ std::string metrics_text(const services& shared, const listener_figures& listene
   add("messages_queued", "Messages that the cluster has not confirmed yet", counts.messages_queued);
   add("messages_unacknowledged", "Received messages that no client has acknowledged yet",
       counts.messages_unacknowledged);
+  add("backup_overdue_seconds", "Time for which a scheduled backup has been failing", counts.backup_overdue_s);
   add("mqtt_connections", "Open MQTT connections", static_cast<std::int64_t>(listeners.mqtt_connections));
   add("http_connections", "Open HTTP connections", static_cast<std::int64_t>(listeners.http_connections));
   if (listeners.certificate_left_s)

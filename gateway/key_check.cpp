@@ -12,7 +12,7 @@ result<bool> needs_announcement(const client_core::own_identity& who, client_cor
     const auto& person = fields.at("people").at(0);
     const wall_ms stale_before{fields.value("stale_before_ms", std::uint64_t{0})};
     const auto step_min = fields.value("restored_ms", std::uint64_t{0});
-    const auto keys = client_core::load_reading_keys(who, node.node().cluster);
+    const auto keys = client_core::load_encryption_keys(who, node.node().cluster);
     const auto is_current = [&](const nlohmann::json& text) {
       const auto record = parse_reader(from_base64url(text.get<std::string>()).value_or(bytes{}));
       return record && keys && !keys->empty() && record->key == keys->back().key && record->time >= stale_before &&
@@ -26,7 +26,7 @@ result<bool> needs_announcement(const client_core::own_identity& who, client_cor
 
 status log_in_and_announce(account_connection& connection) {
   const auto done = connection.nodes.run([&](client_core::client& node) {
-    return client_core::announce_reading_key(connection.where, connection.who, node);
+    return client_core::announce_encryption_key(connection.where, connection.who, node);
   });
   return done.map_error([&](const error& why) {
     connection.warn("the encryption key of this account is not announced: " + render(why));

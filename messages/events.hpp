@@ -134,7 +134,7 @@ struct cursor_asked {
 
 /// ANYBODY → SECURITY: somebody tried something. Counted and written to the log in batches.
 struct security_event_seen {
-  std::string kind;          ///< docs/security-events.md
+  std::string kind;          ///< docs/security/security-events.md
   bytes subject, object;     ///< ids; may be empty
   std::string detail;        ///< from a closed set of words
   std::string source;        ///< address without port; may be empty

@@ -1,6 +1,6 @@
 #pragma once
 // The kinds of security events, once: what is written to the log, counted in metrics, and listed in
-// docs/security-events.md. A kind never changes its name; new ones are appended.
+// docs/security/security-events.md. A kind never changes its name; new ones are appended.
 
 #include <cstdint>
 #include <optional>

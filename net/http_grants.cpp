@@ -112,4 +112,11 @@ std::optional<std::string> host_of_url(const std::string& url) {
   return part(CURLUPART_HOST) + ":" + part(CURLUPART_PORT);
 }
 
+std::optional<std::string> normal_host_pattern(const std::string& text) {
+  const std::string wildcard = text.starts_with("*.") ? "*." : "";
+  const auto rest = text.substr(wildcard.size());
+  const auto host = rest.find_first_of("/*?#") == std::string::npos ? host_of_url("https://" + rest) : std::nullopt;
+  return host ? std::optional{wildcard + *host} : std::nullopt;
+}
+
 } // namespace signet

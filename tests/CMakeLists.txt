@@ -105,7 +105,7 @@ signet_compile_together(cli reading transport)
 signet_compile_together(supervision backoff child_table scheduler service_manager supervisor)
 signet_compile_together(peer divergence_watch entry_proofs frame log_shipper member_memory)
 signet_compile_together(mqtt decoder encoder round_trip topics)
-signet_compile_together(links frame judge links probe)
+signet_compile_together(links frame frame_verifier judge links probe)
 
 # System tests take about three times as long with sanitizers.
 set(timeout_factor 1)

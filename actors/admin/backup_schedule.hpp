@@ -1,42 +1,40 @@
 #pragma once
-// Scheduled backups. The leader runs `signet backup` as a child process, so that a slow or failing bucket cannot affect
-// the node. The bucket says when the last backup was taken, so the schedule survives restarts and elections.
+// What the leader does for [backup]: it takes backups, reads them back, and keeps the recovery record current. The
+// location says when the last backup was taken, so the schedule survives restarts and elections.
 
 #include "actors/admin/running_node.hpp"
-#include "messages/admin/node_status.hpp"
-#include "messages/util/descriptor.hpp"
-
-#include <atomic>
-#include <mutex>
+#include "actors/admin/scheduled_command.hpp"
+#include "storage/raft/types.hpp"
 
 namespace signet {
 
 class backup_schedule {
 public:
-  ~backup_schedule() { stop(); }
-
   /// Call it about once a second, from one thread.
   void poll(const running_node& at);
-  /// Interrupts a running backup. Call it after the last poll().
+  /// Interrupts the running commands. Call it after the last poll().
   void stop();
-  /// What went wrong in the last attempt. Any thread.
-  std::optional<admin::problem> problem() const;
-  /// For how long this node has been trying to take the backup that is due. Any thread.
-  std::uint64_t overdue_s(steady_ms now) const;
+  /// Adds the problems and the values for the metrics. Any thread.
+  void describe(admin::node_status& out, steady_ms now) const;
 
 private:
-  status start(const node_settings& settings);
-  /// Returns the seconds until the next attempt.
-  std::int64_t take_result(bool has_succeeded, const backup_settings& settings);
-  std::int64_t take_failure(const std::string& why, const backup_settings& settings);
-  void set_problem(std::optional<admin::problem> what);
+  void take_results(const backup_settings& settings, steady_ms now);
+  void take_backup_result(const nlohmann::json& said);
+  void watch_for_changes(const running_node& at);
+  void start_backup(const running_node& at);
+  void start_record(const running_node& at);
 
-  pid_t child_ = 0;
-  descriptor output_;
-  steady_ms due_{};
-  std::atomic<steady_ms> trying_since_{}; // 0: no backup is due
-  mutable std::mutex mutex_;
-  std::optional<admin::problem> problem_;
+  scheduled_command backup_{"the scheduled backup", "backup_failed", 300};
+  scheduled_command verification_{"the verification of the newest backup", "backup_verification_failed", 3'600};
+  scheduled_command record_{"the update of the recovery record", "recovery_record_failed", 30};
+  std::string newest_, verified_; // URLs of backups
+  raft::configuration members_;
+
+  log_index watched_{}; // the log has been searched for erasures up to here; 0: this node has just become the leader
+  std::filesystem::file_time_type config_time_{};
+  bool is_record_outdated_ = true;
+  steady_ms full_record_at_{}; // until then, an update reads only the new part of the log
+  bool is_record_full_ = false;
 };
 
 } // namespace signet

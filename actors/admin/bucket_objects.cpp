@@ -39,7 +39,7 @@ status check_confirmed_loss(const storage::file_set& files, const storage::file_
     return fail(ec::configuration,
                 "abandoning " + location + " would lose " + files.text() +
                     " of which no node has a copy. Wait if the bucket can still be read, or restore them from a backup "
-                    "(docs/files.md). To record them as lost, add: --accept-file-loss " +
+                    "(docs/operate/files.md). To record them as lost, add: --accept-file-loss " +
                     files.token());
   return {};
 }

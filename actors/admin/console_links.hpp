@@ -1,6 +1,6 @@
 #pragma once
 // The links that let a browser on this machine see keys, errors and traces. Their tokens are kept in memory only, and
-// stand in the fragment of the URL, which a browser sends to no server.
+// are placed in the URL fragment, which a browser never sends to a server.
 
 #include "messages/admin/invocations.hpp"
 #include "messages/ids.hpp"

@@ -1,6 +1,8 @@
 #include "actors/admin/draining.hpp"
 
 #include "actors/listeners/client_listeners.hpp"
+#include "actors/replica/read_barrier.hpp"
+#include "storage/cluster/replicator.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <thread>
@@ -46,6 +48,10 @@ void drain(const running_node& at) {
     std::this_thread::sleep_for(50ms);
   ask("cursors", drain_timeout, drain_atom_v);
   ask("security", drain_timeout, drain_atom_v);
+  // Commands that read the stopped store see only what is applied. A notice of the last commit may still be due.
+  if (at.peers)
+    std::this_thread::sleep_for(std::chrono::milliseconds{2 * storage::commit_notice_delay_ms});
+  (void)at.barrier.wait(drain_timeout);
 }
 
 } // namespace signet

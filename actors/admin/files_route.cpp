@@ -91,7 +91,7 @@ result<std::string> acquire_for_files(const running_node& at, const std::string&
                     " still holds files. Use --move-to local first, and wait until its objects are deleted. "
                     "If it is lost, locked or not this cluster's, or keeps objects after a takeover, then run: signet "
                     "cluster files --abandon-bucket");
-  const storage::ownership_question asked{url == known.location ? known.epoch : 0, true, storage::head_marking::always};
+  const storage::ownership_request asked{url == known.location ? known.epoch : 0, true, storage::head_marking::always};
   return storage::claimant_of(at.store, at.settings.data)
       .and_then([&](const storage::s3::claimant& who) { return storage::confirm_ownership(*bucket, who, asked); })
       .map([&](std::uint64_t) { return std::string{url}; })

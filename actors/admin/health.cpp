@@ -166,7 +166,7 @@ std::string files_are(std::uint64_t count) { return std::to_string(count) + (cou
 
 void report_unusable_bucket(const admin::file_bucket_status& bucket, problems& out) {
   const bool is_fenced = bucket.cause == "not_owner";
-  const auto* next = is_fenced ? "see Ownership and takeover in docs/object-storage.md" : "signet doctor --config FILE --name NODE";
+  const auto* next = is_fenced ? "see Ownership and takeover in docs/operate/object-storage.md" : "signet doctor --config FILE --name NODE";
   if (bucket.mode != "bucket")
     out.notice("the bucket for files cannot be used: " + bucket.problem, next);
   else if (is_fenced)
@@ -182,11 +182,11 @@ void judge_file_bucket(const admin::file_bucket_status& bucket, problems& out) {
   if (bucket.to_move > 0)
     out.notice(files_are(bucket.to_move) + " still to be moved " + (is_in_use ? "into " : "out of ") + bucket.location,
                is_in_use && bucket.cause == "not_owner"
-                 ? "they move once this cluster owns the prefix; see Ownership and takeover in docs/object-storage.md"
+                 ? "they move once this cluster owns the prefix; see Ownership and takeover in docs/operate/object-storage.md"
                  : "wait. A lost file cannot be moved, so if the number does not fall, run: signet cluster files");
   if (!bucket.deletion_problem.empty())
     out.notice("deleted files may remain in the bucket: " + bucket.deletion_problem,
-               "the cluster keeps trying. If the cause cannot be removed, see If the bucket is lost in docs/object-storage.md");
+               "the cluster keeps trying. If the cause cannot be removed, see If the bucket is lost in docs/operate/object-storage.md");
   else if (!is_in_use && bucket.pending_deletions > 0)
     out.notice(std::to_string(bucket.pending_deletions) + (bucket.pending_deletions == 1 ? " object is" : " objects are") +
                  " still to be deleted from " + bucket.location,
@@ -205,7 +205,7 @@ void judge_files(const admin::files_status& files, bool has_peers, problems& out
   if (const auto missing = files.missing; missing > 0)
     out.notice(files_are(missing) + " missing on this node",
                has_peers ? "the node fetches missing files from the other nodes. If the number does not fall, run: signet cluster files"
-                         : "run signet cluster files, and see Lost files in docs/files.md");
+                         : "run signet cluster files, and see Lost files in docs/operate/files.md");
   if (files.full && files.count > 0)
     out.notice("the disk has no free space for more files", "free some disk space, or let old messages expire: signet retention set");
 }
@@ -242,7 +242,7 @@ void judge_certificate(const admin::node_status& status, problems& out) {
 void judge_bots(const admin::node_status& status, problems& out) {
   if (std::ranges::any_of(status.bots, [](const auto& bot) { return bot.here && bot.here->phase == "no keys"; }))
     out.urgent("no bot can run on this node, because it lacks the cluster secret (keys/cluster.seed)",
-               "start a node that has it, and this node receives it. If no node has it, see Keys in docs/backup.md");
+               "start a node that has it, and this node receives it. If no node has it, see Keys in docs/operate/backup.md");
   for (const auto& bot : status.bots) {
     const auto name = bot.name;
     const auto runner = bot.here.value_or(admin::runner_summary{});

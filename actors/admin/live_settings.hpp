@@ -21,6 +21,7 @@ public:
   live_settings(node_settings settings, std::filesystem::path file, client_listeners& listeners, peering* peers);
 
   node_settings now() const;
+  const std::filesystem::path& file() const { return file_; }
   /// Says in the log what has come of it, too.
   result<admin::settings::reloaded> reload();
   /// Once a second: a node table that was changed, and a certificate that was renewed, need no reload.

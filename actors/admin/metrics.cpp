@@ -228,9 +228,14 @@ void add_storage(page& out, const admin::node_status& status) {
   if (const auto& backup = status.backup)
     out.add("signet_backup_age_seconds", "Time since the latest backup of this cluster was taken from a running node",
             gauge, backup->age_s);
+  out.add_each("signet_pushes_total", "Web Push requests by result", counter, status.pushes, "result");
   out.add("signet_backup_overdue_seconds",
-          "On the leader, time since a scheduled backup became due; 0 once the bucket has it", gauge,
+          "On the leader, time since a scheduled backup became due; 0 once it is stored", gauge,
           status.backup_overdue_s);
+  out.add("signet_recovery_record_overdue_seconds", "On the leader, time for which it has been trying to update the recovery record", gauge,
+          status.recovery_record_overdue_s);
+  out.add("signet_backup_verification_failed", "On the leader, 1 if the newest backup could not be read back", gauge,
+          status.backup_verification_failed ? 1 : 0);
   out.add_each("signet_security_events_total", "Security events in the log, by kind", counter, status.security_events, "kind");
   out.add_each("signet_rows", "Rows in the store, by table", gauge, status.rows, "table");
 }

@@ -12,6 +12,7 @@
 #include "actors/healing/store_watch.hpp"
 #include "actors/links/peering.hpp"
 #include "actors/listeners/client_listeners.hpp"
+#include "actors/push/push_service.hpp"
 #include "actors/retention/restore_gate.hpp"
 #include "actors/supervision/guard.hpp"
 #include "actors/supervision/supervisor.hpp"
@@ -181,7 +182,7 @@ void add_bots_of_another_secret(const running_node& at, admin::node_status& out)
       out.problems.push_back(
           {true,
            "bot " + each.row.name + " cannot run, because this node has another cluster secret (keys/cluster.seed)",
-           "restore the saved secret; if it is lost, remove the bot. See Keys in docs/backup.md"});
+           "restore the saved secret; if it is lost, remove the bot. See Keys in docs/operate/backup.md"});
   }
 }
 
@@ -216,9 +217,8 @@ admin::node_status gather_status(const running_node& at) {
   out.ready = readiness_of(out).ready;
   out.problems = problems_of(out);
   add_bots_of_another_secret(at, out);
-  out.backup_overdue_s = at.backups.overdue_s(at.clock.steady());
-  if (auto failed = at.backups.problem())
-    out.problems.push_back(std::move(*failed));
+  out.pushes = at.push.counts();
+  at.backups.describe(out, at.clock.steady());
   return out;
 }
 

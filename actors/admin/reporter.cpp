@@ -27,7 +27,7 @@ constexpr std::string_view shown_parts[] = {
   "/cluster_members", "/links", "/links/peers", "/links/refused",
   "/tree", "/tree/children", "/supervision", "/supervision/children", "/bots", "/bots/here",
   "/bots/here/cluster", "/bots/here/cluster/nodes",
-  "/damage", "/healed", "/long_readers", "/retention/leftovers", "/replica/beginning_waits_for",
+  "/damage", "/healed", "/pushes", "/long_readers", "/retention/leftovers", "/replica/beginning_waits_for",
 };
 
 /// Texts that are names given by operators, or words of this program. Not here: addresses of links, reasons of failures (what is

@@ -86,7 +86,7 @@ result<admin::retention::change> propose_retention_change(const running_node& at
   return admin::retention::change{.now = retention_status(at), .index = value(erased ? erased->index : answer->index)};
 }
 
-/// Where this node still has what was let go.
+/// The places where this node still holds deleted content.
 std::vector<admin::advice> leftovers(const running_node& at, const storage::read_txn& txn) {
   std::vector<admin::advice> out;
   if (!txn.has_row_keys())
@@ -109,7 +109,7 @@ result<admin::retention::change> set_rules(const running_node& at, const admin::
   auto wanted = before;
   for (std::size_t i = 0; i < ttl_fields.size(); ++i)
     if (const auto field = ttl_fields[i].second; const auto seconds = request.seconds[i])
-      wanted.*field = field == &retention_ttls::events && *seconds == 0 ? said_for_ever : *seconds;
+      wanted.*field = field == &retention_ttls::events && *seconds == 0 ? ttl_forever : *seconds;
   if (const auto doubts = warnings_about(at, before, wanted); !doubts.empty() && !request.yes)
     return admin::retention::change{.doubts = {doubts}};
   return propose_retention_change(at,
@@ -138,7 +138,7 @@ admin::retention::state retention_status(const running_node& at) {
   if (value(stored.newest) != 0)
     out.leftovers = leftovers(at, txn);
   for (const auto& [name, field] : ttl_fields)
-    out.lives_s[std::string(name)] = stored.rules.*field == said_for_ever ? 0 : stored.rules.*field;
+    out.lives_s[std::string(name)] = stored.rules.*field == ttl_forever ? 0 : stored.rules.*field;
   return out;
 }
 

@@ -1,5 +1,6 @@
 #include "actors/admin/roster_route.hpp"
 
+#include "actors/admin/initial_admission.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/listeners/client_listeners.hpp"
 #include "actors/replica/propose_and_wait.hpp"
@@ -122,6 +123,8 @@ roster_answer authorize_gateway(const running_node& at, bool is_authorized,
 
 roster_answer propose_roster_change(const running_node& at, roster_change what) {
   what.node = at.settings.name;
+  if (const auto first = record_admission_policy(at); !first)
+    return tl::make_unexpected(first.error());
   const auto answer = propose_for_roster(at, roster_changed_entry(what));
   if (!answer)
     return tl::make_unexpected(answer.error());

@@ -19,6 +19,7 @@ class growth_watch;
 class live_settings;
 class node_clock;
 class peering;
+class push_service;
 class query_service_handle;
 class read_barrier;
 class reader_watch;
@@ -52,6 +53,7 @@ struct running_node {
   const backup_schedule& backups;
   read_barrier& barrier;
   console_links& links;
+  const push_service& push;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

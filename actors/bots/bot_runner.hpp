@@ -91,7 +91,7 @@ private:
 
   // runner_status.cpp
   std::string status() const;
-  bot_picture picture_with_loading_host() const;
+  bot_picture status_with_loading_host() const;
   admin::cluster_runner_status cluster_status(const bot_picture& picture) const;
 
   void feed_pending();

@@ -43,7 +43,7 @@ void bot_state::look_at_cluster() {
           if (member.address != services_.node)
             cluster.members.push_back(member.address);
     }
-    remote_->tick(cluster, to_json_text(cluster_status(picture_with_loading_host())));
+    remote_->tick(cluster, to_json_text(cluster_status(status_with_loading_host())));
   }
   feed_pending();
 }

@@ -37,7 +37,7 @@ admin::runner_details details_of(const bot_picture& picture, const permalink& bo
 
 } // namespace
 
-bot_picture bot_state::picture_with_loading_host() const {
+bot_picture bot_state::status_with_loading_host() const {
   auto picture = core_->picture();
   if (const auto host = hosts_.find(picture.host_id); host != hosts_.end() && host->second.is_loading())
     picture.host = picture.nodes.front().host = "starting";
@@ -47,7 +47,7 @@ bot_picture bot_state::picture_with_loading_host() const {
 std::string bot_state::status() const {
   if (!core_)
     return to_json_text(admin::runner_status{.bot = name_, .phase = "no keys", .reason = waits_because_});
-  const auto picture = picture_with_loading_host();
+  const auto picture = status_with_loading_host();
   admin::runner_status out{.bot = name_,
                            .phase = std::string{picture.phase},
                            .activity = activity_of(picture),

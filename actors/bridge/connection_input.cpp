@@ -11,7 +11,7 @@ namespace {
 
 /// What a packet costs beside its bytes on the wire while an actor holds it.
 constexpr std::size_t packet_overhead_bytes = 200;
-/// A stranger's bytes are read in small portions; most of what may follow its CONNECT stays in the kernel.
+/// Reads are small before authentication, so most of the data that follows CONNECT stays in the kernel.
 constexpr std::size_t early_read_bytes_max = 2 * 1024;
 
 std::string now_as_http_date() {
@@ -76,7 +76,7 @@ void connection::go_on(stream::event last) {
   if (last == stream::event::failed)
     return gone(stream_->problem());
   if (phase_ == phase::open && must_pause())
-    return; // resume() goes on, also after an end of input
+    return; // resume() continues, even after the end of input
   switch (last) {
     case stream::event::closed: return gone("closed by the client");
     case stream::event::want_read: return wait_readable();

@@ -1,5 +1,5 @@
 #pragma once
-// Who is a stranger among the names of this machine.
+// Checks the Host header of a request, to prevent DNS rebinding.
 
 #include <string_view>
 

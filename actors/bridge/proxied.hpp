@@ -21,7 +21,7 @@ struct header {
   std::size_t missing = 0;       ///< so many more bytes surely belong to it; 0: it is whole
   std::optional<address> client; ///< nothing: the proxy speaks for itself, as in a health check
 };
-/// `so_far`: its beginning, and nothing behind its end. Nothing: it is none, or above 4 KiB.
+/// `so_far`: a prefix of the header, with no bytes past its end. Returns nullopt if it is invalid or exceeds 4 KiB.
 std::optional<header> read_header(bytes_view so_far);
 
 /// The last one of a list that is no proxy: what stands before it, anybody may have written. Nothing: that is no

@@ -1,5 +1,7 @@
 #include "actors/bridge/stream.hpp"
 
+#include "storage/setup/secret_mode.hpp"
+
 #include <filesystem>
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -205,10 +207,9 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1)
     return unusable("cannot use the certificate", certificate, "listen.certificate must be a readable PEM file, the "
                     "server's certificate first, then its chain");
-  // A group may read it: so do Debian's ssl-cert, and the access lists of systemd's credentials.
   std::error_code unknown;
   if (const auto mode = std::filesystem::status(key, unknown).permissions();
-      !unknown && (mode & (std::filesystem::perms::group_write | std::filesystem::perms::others_all)) != std::filesystem::perms::none)
+      !unknown && is_secret_exposed(key, mode))
     return fail(ec::configuration, "others can read or change the key " + key + "; run: chmod 600 " + key + " (640, if the node reads it by its group)");
   if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
     return unusable("cannot use the key", key, "listen.key must be a readable PEM file without passphrase, the key of "

@@ -11,7 +11,7 @@ constexpr std::int64_t hour_ms = 3'600'000, day_ms = 24 * hour_ms;
 constexpr std::int64_t off_ms_max = 30 * day_ms, off_ms_max_synchronised = 365 * day_ms;
 /// Frames of other nodes may be late by seconds on a busy machine: nothing below counts as another time.
 constexpr std::int64_t far_ms = 30'000;
-/// So much of the time that goes by: the judged time never stands still, and never runs away.
+/// Slewing is limited to elapsed time divided by this, so cluster time neither stops nor races ahead.
 constexpr std::int64_t pull_part = 8;
 
 /// What `many` of these agree on; `own`, if it is among them.
@@ -66,8 +66,8 @@ void judged_clock::step(const clock_sight& now) {
   }
 
   const auto right = alone ? std::optional{own} : agreed_by(majority, machines, own);
-  // Where a majority has judged without us, we have nothing to add: we have just started, or this machine was paused.
-  // Who has just followed the clocks, a moment before the others, stays.
+  // Adopt a time that a majority agrees on without this node: it has just started, or its machine was paused. A node
+  // that followed a clock jump just before the others keeps its time.
   if (const auto theirs = alone ? std::nullopt : agreed_by(majority, judged, std::nullopt);
       theirs && std::abs(*theirs - time(now.at)) > far_ms && (was_off_ || !right || !near(*right, time(now.at))))
     go_to(*theirs - time(now.at));

@@ -1,16 +1,14 @@
 #pragma once
-// The time by which a node decides: when something ends or is due, and what its entries in the log say. Plain C++: no
-// clock, no log.
+// Cluster time, which a node uses for expiry, timers and the timestamps of log entries. Plain C++: it reads no clock
+// and no log.
 //
-// It runs on by a clock that never jumps, and stays near to the clock of the machine as long as that one does not jump.
-// A jump is not followed at once: for some seconds of a wrong clock, everybody would be logged out and every timer
-// would fire. It is followed when it has stood for follow_after_ms, and
-//   - in a cluster: when a majority of its clocks agree on it. So one wrong clock moves nothing, and its own node least
-//   of all;
-//   - on a node alone: when it is no wider than an hour, or a week while the kernel says that something keeps the clock
-//   right. Anything
-//     wider waits for the operator.
-// A node that starts goes on from the time of its log, which is as old as the node has been off.
+// It advances with a monotonic clock and tracks the machine's clock unless that jumps. A jump is not followed at once,
+// because a few seconds of a wrong clock would end every session and fire every timer. It is followed once it has
+// lasted for follow_after_ms, and
+//   - in a cluster: a majority of the clocks agree on it, so one wrong clock affects no node, not even its own;
+//   - on a single node: it is at most an hour, or a week if the kernel reports a synchronised clock. A larger jump
+//     needs the operator's confirmation.
+// A starting node resumes from the time of its log, which lags by the node's downtime.
 
 #include "messages/ids.hpp"
 
@@ -42,21 +40,21 @@ public:
   static constexpr std::int64_t near_ms = 5'000;
   static constexpr std::int64_t follow_after_ms = 10 * 60'000;
 
-  /// What a clock says beside the judged time.
+  /// The offset of a clock from cluster time.
   struct gap {
     std::int64_t by_ms = 0;
     running_ms since{};
     bool operator==(const gap&) const = default;
   };
 
-  /// It is `time` now. `was_off`: time has gone by that nobody has counted, so it may be much later.
+  /// Starts at `time`. `was_off`: the node was down for an unknown period, so the real time may be much later.
   judged_clock(running_ms now, wall_ms time, bool was_off);
 
   /// At least every few seconds.
   void step(const clock_sight& now);
   wall_ms at(running_ms now) const;
 
-  std::int64_t ahead() const { return ahead_; } ///< of the judged time before the running clock
+  std::int64_t ahead() const { return ahead_; } ///< cluster time minus the running clock
   /// Of the machine's clock.
   const std::optional<gap>& machine() const { return machine_; }
   /// Nobody says another time: a log that says a later one is wrong.
@@ -64,7 +62,7 @@ public:
   /// The node has started from the time of its log, and has not heard from a majority yet. Until then, downtime cannot
   /// be told from a jump of the machine's clock, so no jump is reported.
   bool awaits_majority() const { return awaits_majority_; }
-  /// The jump is too wide to be followed unasked.
+  /// The jump is too large to follow without the operator's confirmation.
   bool asks() const { return asks_; }
   /// The operator says that the clocks are right. False: they are not apart, or those of the other nodes say something
   /// else.
@@ -74,7 +72,7 @@ private:
   std::int64_t time(running_ms now) const { return static_cast<std::int64_t>(value(now)) + ahead_; }
   void go_to(std::int64_t by);
 
-  std::int64_t ahead_ = 0; // of the judged time before the running clock
+  std::int64_t ahead_ = 0; // cluster time minus the running clock
   running_ms last_{};
   bool was_off_;
   bool asks_ = false, settled_ = false, awaits_majority_ = false;

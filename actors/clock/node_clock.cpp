@@ -57,7 +57,7 @@ std::optional<std::int64_t> kept_in(const std::filesystem::path& file, const std
   return !boot.empty() && in >> of >> ahead && of == boot ? std::optional{ahead} : std::nullopt;
 }
 
-/// The kept time goes on, unless the log has got further and the clock of the machine does not bear it out.
+/// Resumes from the saved time, unless the log is ahead of it and the machine's clock does not confirm it.
 judged_clock begin(std::optional<std::int64_t> kept, wall_ms log_time) {
   const auto now = running_now();
   const auto machine = system_clock().wall();
@@ -80,11 +80,10 @@ sure_clock begin_sure(const std::filesystem::path& file, const std::string& boot
 } // namespace
 
 node_clock::node_clock(std::string name, const std::filesystem::path& data, wall_ms log_time, wall_ms restore_time)
-    : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"}, judged_{begin(
-                                                                                   kept_in(file_, boot_),
-                                                                                   std::max(log_time, restore_time))},
-      sure_{begin_sure(file_, boot_, restore_time > log_time ? log_time : judged_.at(running_now()))} {
-  ahead_ = judged_.ahead();
+    : name_{std::move(name)}, boot_{boot_of_machine()}, file_{data / "clock"},
+      cluster_time_{begin(kept_in(file_, boot_), std::max(log_time, restore_time))},
+      sure_{begin_sure(file_, boot_, restore_time > log_time ? log_time : cluster_time_.at(running_now()))} {
+  ahead_ = cluster_time_.ahead();
 }
 
 wall_ms node_clock::wall() const { return wall_of(signed_ms(running_now()) + ahead_); }
@@ -111,29 +110,29 @@ void node_clock::look(std::size_t clocks, std::vector<named_reading> others,
   now.machine = system_clock().wall();
 
   const std::lock_guard lock{mutex_};
-  const auto before = judged_.machine();
-  const auto asked = judged_.asks();
-  const auto expected = judged_.at(now.at);
-  judged_.step(now);
-  sure_.step(now, judged_.at(now.at));
-  ahead_ = judged_.ahead();
-  const auto by = judged_.machine() ? signed_ms(now.machine) - signed_ms(judged_.at(now.at)) : 0;
+  const auto before = cluster_time_.machine();
+  const auto asked = cluster_time_.asks();
+  const auto expected = cluster_time_.at(now.at);
+  cluster_time_.step(now);
+  sure_.step(now, cluster_time_.at(now.at));
+  ahead_ = cluster_time_.ahead();
+  const auto by = cluster_time_.machine() ? signed_ms(now.machine) - signed_ms(cluster_time_.at(now.at)) : 0;
   unknown_at_ = by < 0 && !was_before(now.machine) ? by : 0;
-  others_ = judged_.awaits_majority() ? std::vector<named_reading>{} : std::move(others);
+  others_ = cluster_time_.awaits_majority() ? std::vector<named_reading>{} : std::move(others);
   synchronised_ = now.synchronised;
   alone_ = clocks <= 1;
-  tell(before, asked, signed_ms(judged_.at(now.at)) - signed_ms(expected), now.at);
+  tell(before, asked, signed_ms(cluster_time_.at(now.at)) - signed_ms(expected), now.at);
   keep();
 }
 
 bool node_clock::corrects(wall_ms log_time) const {
   const std::lock_guard lock{mutex_};
-  return judged_.settled() && value(log_time) > value(wall()) + token_skew_ms / 2;
+  return cluster_time_.settled() && value(log_time) > value(wall()) + token_skew_ms / 2;
 }
 
 void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked, std::int64_t moved_by,
                       running_ms now) {
-  const auto& gap = judged_.machine();
+  const auto& gap = cluster_time_.machine();
   if (!near(moved_by, 0))
     spdlog::warn("clock_moved node={} by_s={} why=\"{}\"", name_, moved_by / 1'000,
                  alone_ ? "following the system clock" : "following a majority of the cluster");
@@ -147,7 +146,7 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
     spdlog::warn("clock_jumped node={} by_s={} next=\"expiry and timers ignore the jump for now; correct the system "
                  "clock: timedatectl\"",
                  name_, gap->by_ms / 1'000);
-  if (judged_.asks() && !asked)
+  if (cluster_time_.asks() && !asked)
     spdlog::error("clock_in_doubt node={} by_s={} next=\"if the system clock is correct, run signet clock accept; "
                   "otherwise set it "
                   "with timedatectl\"",
@@ -155,11 +154,11 @@ void node_clock::tell(const std::optional<judged_clock::gap>& before, bool asked
 }
 
 void node_clock::keep() {
-  const auto ahead = judged_.ahead();
+  const auto ahead = cluster_time_.ahead();
   if (boot_.empty() || (kept_ && std::abs(*kept_ - ahead) < keep_again_ms && sure_.last_step() < keep_at_))
     return;
   keep_at_ = running_ms{value(sure_.last_step()) + 60'000};
-  kept_ = ahead; // also if it fails: without the file a node goes on from its log
+  kept_ = ahead; // even on failure: without the file, a node resumes from the time of its log
   auto fresh = file_;
   fresh += ".new";
   std::error_code ignored;
@@ -170,26 +169,26 @@ void node_clock::keep() {
 
 bool node_clock::awaits_majority() const {
   const std::lock_guard lock{mutex_};
-  return judged_.awaits_majority();
+  return cluster_time_.awaits_majority();
 }
 
 bool node_clock::awaits_operator() const {
   const std::lock_guard lock{mutex_};
-  return judged_.asks();
+  return cluster_time_.asks();
 }
 
 bool node_clock::awaits_agreement() const {
   const std::lock_guard lock{mutex_};
-  return !alone_ && !judged_.settled();
+  return !alone_ && !cluster_time_.settled();
 }
 
 bool node_clock::count_downtime() {
   const std::lock_guard lock{mutex_};
-  if (judged_.asks())
+  if (cluster_time_.asks())
     return false;
   if (alone_) {
     const auto now = running_now();
-    sure_ = {now, judged_.at(now)};
+    sure_ = {now, cluster_time_.at(now)};
     kept_.reset();
   }
   return true;
@@ -198,38 +197,39 @@ bool node_clock::count_downtime() {
 result<admin::clock::accepted> node_clock::accept() {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
-  const auto before = judged_.machine();
-  const auto expected = judged_.at(now);
-  if (judged_.awaits_majority())
+  const auto before = cluster_time_.machine();
+  const auto expected = cluster_time_.at(now);
+  if (cluster_time_.awaits_majority())
     return fail(ec::configuration, "this node sets its time when it reaches a majority of the voters; start them");
   if (!before && near(signed_ms(sure_.time()), signed_ms(expected)))
     return fail(ec::configuration,
                 "there is no clock jump to accept: node " + name_ + " already follows the system clock");
-  if (before && !judged_.accept())
+  if (before && !cluster_time_.accept())
     return fail(ec::configuration, "the clocks of the other nodes disagree; correct this machine's clock: timedatectl");
-  ahead_ = judged_.ahead();
+  ahead_ = cluster_time_.ahead();
   unknown_at_ = 0;
-  sure_ = {now, judged_.at(now)};
+  sure_ = {now, cluster_time_.at(now)};
   kept_.reset();
-  const auto moved_by = signed_ms(judged_.at(now)) - signed_ms(expected);
+  const auto moved_by = signed_ms(cluster_time_.at(now)) - signed_ms(expected);
   if (before)
     past_ = past_jump{before->by_ms, before->since, now};
   spdlog::warn("clock_moved node={} by_s={} why=\"accepted by the operator\"", name_, moved_by / 1'000);
   keep();
-  return admin::clock::accepted{.node = name_, .time_ms = value(judged_.at(now)), .moved_by_s = seconds(moved_by)};
+  return admin::clock::accepted{
+      .node = name_, .time_ms = value(cluster_time_.at(now)), .moved_by_s = seconds(moved_by)};
 }
 
 admin::clock::state node_clock::picture() const {
   const std::lock_guard lock{mutex_};
   const auto now = running_now();
-  const auto time = signed_ms(judged_.at(now)), machine = signed_ms(system_clock().wall());
+  const auto time = signed_ms(cluster_time_.at(now)), machine = signed_ms(system_clock().wall());
   admin::clock::state out{.time_ms = time,
                           .machine_ms = machine,
-                          .machine_ahead_s = seconds(judged_.machine() ? machine - time : 0),
+                          .machine_ahead_s = seconds(cluster_time_.machine() ? machine - time : 0),
                           .synchronised = synchronised_,
                           .alone = alone_,
-                          .asks = judged_.asks()};
-  if (const auto& gap = judged_.machine())
+                          .asks = cluster_time_.asks()};
+  if (const auto& gap = cluster_time_.machine())
     out.since_s = (signed_ms(now) - signed_ms(gap->since)) / 1'000;
   if (past_)
     out.last_jump = {.by_s = past_->by_ms / 1'000,

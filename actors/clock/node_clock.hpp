@@ -1,11 +1,10 @@
 #pragma once
-// CLOCK: the time by which this node decides, around judged_clock. Everything that ends or is due by a time asks it,
-// and never the machine; so do entries of the log. What jumps, and what became of it, goes to the operational log and
-// to `signet status`.
+// CLOCK: this node's source of cluster time, a wrapper of judged_clock. Expiry, timers and log entries use it, never
+// the machine's clock. Clock jumps and their outcomes are reported in the operational log and in `signet status`.
 //
-// DATA/clock holds how far the judged time is from the machine's running clock: with it a node that is started again
-// knows what time it is, whatever the machine's clock says meanwhile. That means nothing after a reboot. Behind it
-// stands the sure time, from which a node goes on after one. Nothing is lost with the file.
+// DATA/clock stores the offset of cluster time from the machine's running clock, so a restarted node knows the time
+// whatever the machine's clock says. A reboot invalidates the offset. The file also stores the time of sure_clock, from
+// which that clock resumes after a reboot. Losing the file loses no data.
 
 #include "actors/clock/sure_clock.hpp"
 #include "messages/admin/clock.hpp"
@@ -70,14 +69,14 @@ private:
   const std::string name_, boot_;
   const std::filesystem::path file_;
   mutable std::mutex mutex_; // of all that follows, but for what is atomic
-  judged_clock judged_;
+  judged_clock cluster_time_;
   sure_clock sure_;
   running_ms keep_at_{};
   std::optional<std::int64_t> kept_;
   std::optional<past_jump> past_;
   std::vector<named_reading> others_;
   bool synchronised_ = false, alone_ = true;
-  std::atomic<std::int64_t> ahead_{0};      // of the judged time before the running clock
+  std::atomic<std::int64_t> ahead_{0};      // cluster time minus the running clock
   std::atomic<std::int64_t> unknown_at_{0}; // how far the machine's clock is behind, when the log did not know its time
 };
 

@@ -1,8 +1,8 @@
 #pragma once
-// The time that has surely come: contents are let go by it, which nobody can undo. Plain C++.
+// A lower bound on the current time. Deletion uses it, because deletion cannot be undone. Plain C++.
 //
-// It is never ahead of the judged time. In a cluster it is what a majority of the machines' clocks has reached. Else it
-// counts only time that it has seen pass, and a thousandth more, which makes up for drift and short reboots.
+// It is never ahead of cluster time. In a cluster it is the time that a majority of the machines' clocks has reached.
+// Otherwise it counts only observed elapsed time, plus 0.1% to make up for drift and short reboots.
 
 #include "actors/clock/judged_clock.hpp"
 

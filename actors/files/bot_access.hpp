@@ -1,7 +1,7 @@
 #pragma once
 // BOT FILE ACCESS: files as bots see them. Each bot may read one directory. There the node puts, for some minutes, the
-// plain bytes of files that the bot asks for, and gathers those that it makes. The requests stand in docs/files.md. On
-// the file service's thread.
+// plain bytes of files that the bot asks for, and gathers those that it makes. The requests stand in
+// docs/reference/bot-files.md. On the file service's thread.
 
 #include "actors/files/files.hpp"
 #include "actors/requests/bot_request.hpp"

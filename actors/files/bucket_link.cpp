@@ -46,7 +46,7 @@ void bucket_link::step() {
   }
   if (awaits_setting_)
     change_setting({.what = file_bucket_change::kind::configured, .location = configured_});
-  if (is_active_ && !is_probing_ && probe_at_ <= now())
+  if (is_active_ && !is_probing_ && std::max(probe_at_, distrusted_until_) <= now())
     probe();
 }
 
@@ -65,7 +65,7 @@ void bucket_link::propose(const file_bucket_change& what, std::function<void(ec)
 }
 
 result<std::uint64_t> bucket_link::find_epoch(storage::s3::client& bucket,
-                                              const storage::ownership_question& asked) const {
+                                              const storage::ownership_request& asked) const {
   return storage::claimant_of(ports_.disk, data_)
       .map_error([](const error& why) {
         return error{ec::not_authorized, why.context};
@@ -83,8 +83,8 @@ void bucket_link::probe() {
   using enum storage::head_marking;
   // The first probe marks nothing, so that a copy of the data directories does not at once fence the original. Only the
   // leader acquires the prefix, so that nodes with different endpoints do not acquire one each.
-  const storage::ownership_question asked{setting_.epoch, leads_,
-                                          must_write_ || (leads_ && was_usable_) ? always : never};
+  const storage::ownership_request asked{setting_.epoch, leads_,
+                                         must_write_ || (leads_ && was_usable_) ? always : never};
   is_probing_ = true;
   probe_at_ = now() + probe_period_ms;
   workers_.run(
@@ -104,7 +104,7 @@ void bucket_link::probe() {
       },
       [this, location = setting_.location](const result<probe_result>& found) {
         is_probing_ = false;
-        if (location == setting_.location)
+        if (location == setting_.location && distrusted_until_ <= now())
           take_probe(found);
       });
 }
@@ -138,6 +138,11 @@ void bucket_link::report_failure(const error& why, bool was_write) {
   if (!problem_)
     set_problem(why);
   probe_at_ = std::min(probe_at_, now() + probe_retry_ms);
+}
+
+void bucket_link::report_other_bucket(const error& why) {
+  distrusted_until_ = now() + probe_period_ms;
+  set_problem(why);
 }
 
 status bucket_link::admit_upload() {

@@ -34,6 +34,8 @@ public:
 
   /// A request has failed. Uploads are refused until a probe succeeds.
   void report_failure(const error& why, bool was_write);
+  /// No probe can detect this problem, so uploads are refused for a fixed time.
+  void report_other_bucket(const error& why);
   void propose(const file_bucket_change& what, std::function<void(ec)> then) const;
   /// On a worker: fails unless this cluster owns the prefix in this epoch.
   status confirm(storage::s3::client& bucket, std::uint64_t epoch, storage::head_marking marking) const;
@@ -47,7 +49,7 @@ private:
     std::uint64_t epoch = 0;
     std::optional<bool> has_object_lock{};
   };
-  result<std::uint64_t> find_epoch(storage::s3::client& bucket, const storage::ownership_question& asked) const;
+  result<std::uint64_t> find_epoch(storage::s3::client& bucket, const storage::ownership_request& asked) const;
   void probe();
   void take_probe(const result<probe_result>& found);
   void change_setting(const file_bucket_change& what);
@@ -61,7 +63,7 @@ private:
   storage::file_bucket_row setting_;
   std::optional<error> problem_;
   std::optional<bool> has_object_lock_;
-  steady_ms probe_at_{}, change_at_{};
+  steady_ms probe_at_{}, change_at_{}, distrusted_until_{};
   bool leads_ = false, is_active_ = false, is_claimed_ = false, awaits_setting_ = false;
   bool is_probing_ = false, was_usable_ = false, must_write_ = false;
 };

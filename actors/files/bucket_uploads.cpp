@@ -53,7 +53,24 @@ void bucket_uploads::write(upload& what, const digest& secret) {
           return storage::write_object(bucket, object, contents);
         });
       },
-      [this, &what](const status& written) { written ? record(what) : take_failure(what, written.error()); });
+      [this, &what](const status& written) { written ? confirm(what) : take_failure(what, written.error()); });
+}
+
+void bucket_uploads::confirm(upload& what) {
+  witnesses_.confirm(storage::name_of(what.object), [this, &what](const status& found) {
+    if (found)
+      return record(what);
+    if (found.error().code == ec::configuration)
+      link_.report_other_bucket(found.error());
+    delete_object(what); // the leader may not be able to
+    take_failure(what, found.error());
+  });
+}
+
+void bucket_uploads::delete_object(const upload& what) {
+  workers_.run(
+      bucket_queue::uploads, what.location,
+      [object = what.object](auto& bucket) { return storage::delete_object(bucket, object); }, [](const status&) {});
 }
 
 void bucket_uploads::take_failure(const upload& what, const error& why) {
@@ -79,10 +96,7 @@ void bucket_uploads::record(upload& what) {
                     return;
                   }
                   if (is_garbage) // the leader may have deleted its row before the object existed
-                    workers_.run(
-                        bucket_queue::uploads, what.location,
-                        [object = what.object](auto& bucket) { return storage::delete_object(bucket, object); },
-                        [](const status&) {});
+                    delete_object(what);
                   finish(what.object.key.file, code == ec::ok);
                 });
 }
@@ -95,6 +109,7 @@ void bucket_uploads::finish(digest id, bool has_succeeded) {
 }
 
 void bucket_uploads::step() {
+  witnesses_.step();
   for (auto& [id, each] : uploads_)
     if (each.record_at && *each.record_at <= now())
       record(each);

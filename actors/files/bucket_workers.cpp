@@ -4,7 +4,7 @@ namespace signet {
 namespace {
 
 /// By bucket_queue.
-constexpr std::array<std::size_t, 4> bucket_threads{1, 4, 4, 2};
+constexpr std::array<std::size_t, 5> bucket_threads{1, 4, 4, 2, 4};
 
 } // namespace
 

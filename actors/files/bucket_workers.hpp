@@ -11,7 +11,7 @@
 
 namespace signet {
 
-enum class bucket_queue : std::uint8_t { probes, reads, uploads, chores };
+enum class bucket_queue : std::uint8_t { probes, reads, uploads, chores, witnesses };
 
 class bucket_workers {
 public:
@@ -52,7 +52,7 @@ private:
   const storage::s3::variables access_;
   const std::function<void(continuation)> deliver_;
   std::mutex mutex_;
-  std::array<pool, 4> pools_;
+  std::array<pool, 5> pools_;
   std::atomic<bool> is_stopping_ = false;
 };
 

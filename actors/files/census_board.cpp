@@ -18,7 +18,8 @@ census_board::report census_board::ask(steady_ms since, steady_ms now) {
   return out;
 }
 
-storage::file_answer census_board::judge(const storage::file_question& question, std::uint64_t files, steady_ms now) {
+storage::file_answer census_board::judge(const storage::file_guard_request& question, std::uint64_t files,
+                                         steady_ms now) {
   if (files == 0)
     return {};
   const auto found = ask(question.ordered, now);

@@ -19,7 +19,7 @@ public:
   /// The newest census that counts only copies verified since `since`. Unless that is fresh, another one is taken.
   report ask(steady_ms since, steady_ms now);
   /// The answer to a change of the members, of `files` in all.
-  storage::file_answer judge(const storage::file_question& question, std::uint64_t files, steady_ms now);
+  storage::file_answer judge(const storage::file_guard_request& question, std::uint64_t files, steady_ms now);
 
   // -- for the census taker
   /// Since when copies must have been verified; nothing: no census is wanted.

@@ -1,7 +1,7 @@
 #pragma once
-// FILE BUCKET: everything that the file service does with a bucket (decision 0037). It passes over the log's files and
-// objects, and on the leader hands what is out of place to its parts. It needs no events, so it is right after any
-// crash or election. On the file service's thread.
+// FILE BUCKET: everything that the file service does with a bucket (decision 0037). It scans the log's files and
+// objects, and on the leader hands misplaced ones to its components. It depends on no events, so it is correct after
+// any crash or election. Runs on the file service's thread.
 
 #include "actors/files/bucket_cleaner.hpp"
 #include "actors/files/bucket_reads.hpp"

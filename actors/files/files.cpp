@@ -123,6 +123,7 @@ private:
       service_->hear(node, *frame);
       census_->hear(node, *frame);
       bucket_->release.hear(node, *frame);
+      bucket_->uploads.hear(node, *frame);
     }
   }
   void guarded(const std::function<void()>& work) {
@@ -175,7 +176,7 @@ void file_service_handle::wake() const {
   post([](file_service&, bot_file_access&) {});
 }
 
-storage::file_answer file_service_handle::judge(const storage::file_question& question,
+storage::file_answer file_service_handle::judge(const storage::file_guard_request& question,
                                                 const storage::environment& disk, steady_ms now) {
   auto out = census.judge(question, disk.read().count(storage::table::files::ref), now);
   if (census.wanted())

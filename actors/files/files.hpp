@@ -31,7 +31,8 @@ public:
   void listen_to(peering& peers) const;
 
   /// For a change of the members. `disk`: the store of this node.
-  storage::file_answer judge(const storage::file_question& question, const storage::environment& disk, steady_ms now);
+  storage::file_answer judge(const storage::file_guard_request& question, const storage::environment& disk,
+                             steady_ms now);
 
   census_board census;
   /// Tickets for HTTP hold at this process only.

@@ -10,13 +10,15 @@
 //     checked       so many blocks are good; rest: a copy_state, u8
 //     keep          verify your copy, if the log's file bucket setting is the one in rest, an index u64
 //     kept          the number is a copy_state; rest: as in the question
+//     find          look for an object in your bucket; rest: its name. From feature level 4 on
+//     found         the number is 1 if it is there, and 0 if not; rest: as in the question
 
 #include "messages/bytes.hpp"
 #include "messages/ids.hpp"
 
 namespace signet {
 
-enum class file_word : std::uint8_t { who, have, full, get, blocks, check, checked, keep, kept };
+enum class file_word : std::uint8_t { who, have, full, get, blocks, check, checked, keep, kept, find, found };
 enum class copy_state : std::uint8_t { lacking, verified, verifying };
 
 struct file_frame {

@@ -32,7 +32,7 @@ file_service::transfer& file_service::open(const storage::file_row& row) {
     (void)file.add(file.held(), {}); // a crash may have come between its last block and its name
   }
   auto& out = transfers_.at(id);
-  if (std::exchange(out.since, row.since) != row.since) // it has gone, and was announced anew
+  if (std::exchange(out.since, row.since) != row.since) // the file was deleted and announced again
     out.theirs.clear();
   if (out.file.is_whole() != files_.has(id))
     out.file.is_whole() ? out.file.distrust() : out.file.recheck();
@@ -179,7 +179,7 @@ status file_service::admit(const file_name& name) {
     return fail(ec::too_large, "a file has at most " + std::to_string(rules_.file_bytes_max) +
                                    " bytes here; the operator can raise storage.file_bytes_max");
   if (const auto may =
-          storage::judge_file_change(ports_.disk.read(), ports_.clock.wall(), {file_change::kind::announced, name});
+          storage::validate_file_change(ports_.disk.read(), ports_.clock.wall(), {file_change::kind::announced, name});
       may != ec::ok)
     return fail(may);
   if (auto usable = bucket_ ? bucket_->link.admit_upload() : status{}; !usable)

@@ -1,9 +1,9 @@
 #pragma once
 // FILE SERVICE: takes blocks from clients and from other nodes, and gives them out. One thread; plain C++.
 //
-// Nobody pushes. A node says how much it has of a file, and whoever has less asks for more. So an upload is copied
-// while it runs, and the same exchange mends a node that was away or has lost its files. Whoever knows that a majority
-// of the voters has synced all of it proposes `stored`. The frames are described in frames.hpp.
+// Replication is pull-based. A node announces how much of a file it has, and nodes with less request the rest. So an
+// upload is copied while it runs, and the same exchange repairs a node that was offline or has lost its files. A node
+// that knows that a majority of voters has synced the whole file proposes `stored`. See frames.hpp for the frames.
 //
 // While files belong in a bucket, a whole upload goes there instead, and a node pulls only what the bucket cannot give.
 

@@ -63,7 +63,7 @@ void file_sweep::look_at_rows() {
         wanted_.insert(row.name.id());
     }
     const file_change drop{file_change::kind::dropped, row.name};
-    if (value(row.until) != 0 && storage::judge_file_change(ports.disk.read(), ports.clock.wall(), drop) == ec::ok)
+    if (value(row.until) != 0 && storage::validate_file_change(ports.disk.read(), ports.clock.wall(), drop) == ec::ok)
       ports.propose(file_changed_entry(drop), true, [](ec) {});
   }
   row_ = rows.size() == swept_at_once ? std::optional{rows.back().name.id()} : std::nullopt;

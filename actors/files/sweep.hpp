@@ -40,7 +40,7 @@ private:
   counts found_, so_far_;
   std::set<digest> opened_; // copies that this process has found to have their length and key
   std::set<digest> wanted_; // missing, and not asked for yet in this pass
-  digest fetched_last_;     // with more missing files than fit there, the next pass goes on behind this one
+  digest fetched_last_;     // if wanted_ cannot hold all missing files, the next pass resumes after this one
   bool shreds_store_ = false;
   bool is_catching_up_ = false, has_caught_up_ = false;
 };

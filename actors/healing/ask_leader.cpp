@@ -1,5 +1,6 @@
 #include "actors/healing/ask_leader.hpp"
 
+#include "actors/replica/operator_desk.hpp"
 #include "messages/seams.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/peer/frame.hpp"
@@ -92,6 +93,33 @@ leader_asked::answer leader_asked::ask(const std::string& text, std::chrono::mil
           fail(ec::not_leader, up_.empty()
                                    ? "no other node can be reached"
                                    : "there is no leader: a majority of the voters must be running and connected")};
+}
+
+result<bytes> fetch_record(leader_asked& others, log_index index, log_index applied, std::string& from) {
+  bytes out;
+  for (;;) {
+    const auto answer =
+        others.ask(std::string{operator_desk::record_request_prefix} + ",\"index\":" + to_string(index) +
+                       ",\"at\":" + std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}",
+                   std::chrono::seconds{1});
+    if (!answer.what)
+      return tl::make_unexpected(answer.what.error());
+    const auto said = parse_json(*answer.what);
+    const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
+    if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
+      return fail(ec::malformed, "node " + answer.node + " returned no log record");
+    if (said.value("applied", std::uint64_t{0}) < value(applied)) // older releases do not say
+      return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
+    append(out, *part);
+    from = answer.node;
+    if (out.size() >= said.value("size", std::uint64_t{0}))
+      return out;
+  }
+}
+
+bool leader_asked::reaches_any() {
+  const std::lock_guard lock{mutex_};
+  return !up_.empty();
 }
 
 } // namespace signet

@@ -24,6 +24,7 @@ public:
   };
   /// Asks every linked node, because any may lead; waits for so long at most.
   answer ask(const std::string& text, std::chrono::milliseconds timeout);
+  bool reaches_any();
 
 private:
   leader_asked() = default;
@@ -38,5 +39,8 @@ private:
   std::uint64_t number_ = 0;
   std::optional<answer> answer_;
 };
+
+/// From any node that has it, and has applied the entry `applied`.
+result<bytes> fetch_record(leader_asked& others, log_index index, log_index applied, std::string& from);
 
 } // namespace signet

@@ -119,7 +119,7 @@ void forget_stores_aside(const fs::path& data) {
 }
 
 /// The new store will be as large.
-bool has_room_beside(const node_settings& settings, const fs::path& aside) {
+bool has_space_beside(const node_settings& settings, const fs::path& aside) {
   std::error_code failed;
   const auto disk = fs::space(aside / "data.mdb", failed);
   const auto size = failed ? 0 : fs::file_size(aside / "data.mdb", failed);
@@ -138,7 +138,7 @@ status replace(const node_settings& settings, const std::string& damage, const s
   std::error_code ignored;
   if (done->aside) {
     fs::copy_file(settings.data / "damaged", *done->aside / "damaged", ignored);
-    if (has_room_beside(settings, *done->aside))
+    if (has_space_beside(settings, *done->aside))
       kept = fs::absolute(*done->aside).string();
     else
       storage::remove_store_directory(*done->aside);
@@ -154,29 +154,6 @@ status replace(const node_settings& settings, const std::string& damage, const s
   spdlog::warn("store_replaced damage=\"{}\" from={} set_aside=\"{}\" next=\"check the disk (dmesg, smartctl)\"",
                damage, from, kept);
   return {};
-}
-
-/// From any node that has it, and has applied the entry `applied`.
-result<bytes> fetch_record(leader_asked& others, log_index index, log_index applied, std::string& from) {
-  bytes out;
-  for (;;) {
-    const auto answer =
-        others.ask(std::string{operator_desk::record_question} + ",\"index\":" + to_string(index) +
-                       ",\"at\":" + std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}",
-                   answer_max);
-    if (!answer.what)
-      return tl::make_unexpected(answer.what.error());
-    const auto said = parse_json(*answer.what);
-    const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
-    if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
-      return fail(ec::malformed, "node " + answer.node + " returned no log record");
-    if (said.value("applied", std::uint64_t{0}) < value(applied)) // older releases do not say
-      return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
-    append(out, *part);
-    from = answer.node;
-    if (out.size() >= said.value("size", std::uint64_t{0}))
-      return out;
-  }
 }
 
 /// Why not: more is damaged than log records, or nobody could give them.

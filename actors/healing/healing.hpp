@@ -1,18 +1,18 @@
 #pragma once
-// HEALING: what becomes of a damaged store, before its node runs.
+// HEALING: repairs or replaces a damaged store before its node starts.
 //
-// The problem: a bit that flips on a disk is found by a row's check, and what was read around it cannot be trusted; but
-// this node has promised votes and holds entries, so it must not simply begin with an empty store. The idea: whoever
-// meets damage notes it and the process begins anew (storage/lmdb/damage.hpp). Log records come back from the others
-// one by one, because the chain of hashes proves them (storage/repair/log_repair.hpp). For anything else they are asked
-// whether they can do without this node (replicator::grant_leave). If so the store is put aside and a blank one takes
-// its place, as `signet recover` does by hand, and the leader brings it up to date. If not, the node runs on what it
-// has: a damaged row is never handed out, and when it is met again the others are asked again.
+// A row's checksum detects a flipped bit, and data read near it cannot be trusted. But the node has cast votes and
+// holds entries, so it must not simply start with an empty store. The thread that detects damage records it, and the
+// process restarts (storage/lmdb/damage.hpp). Log records are fetched from peers one by one and verified by the hash
+// chain (storage/repair/log_repair.hpp). For other damage, the node asks whether the cluster can do without it
+// (replicator::grant_leave). If so, the store is moved aside and replaced with an empty one, as `signet recover` does,
+// and the leader brings it up to date. If not, the node runs on the damaged store: it never returns a damaged row, and
+// asks again when it next reads one.
 //
-//   DATA/damaged   what was met since the store was whole, a line each
-//   DATA/healed    what became of it, JSON, the newest last
+//   DATA/damaged   the damage found since the store was last intact, one line each
+//   DATA/healed    the outcomes as JSON, newest last
 //
-// The newest store that was put aside is kept for the operator, if there is room for it beside the new one.
+// The store that was last moved aside is kept for the operator if there is enough free space.
 
 #include "messages/admin/service_status.hpp"
 #include "messages/errors.hpp"
@@ -20,7 +20,7 @@
 
 namespace signet {
 
-/// Whether this node heals by itself: others hold what it holds, and it can begin anew without a person.
+/// Whether this node heals automatically: other nodes replicate its data, and it can restart unattended.
 bool heals_itself(const node_settings& settings);
 
 enum class healing : std::uint8_t {

@@ -13,7 +13,7 @@ std::chrono::microseconds store_watch::step() {
   auto pause = rest_parts * (steady::now() - before);
   if (read.pass_done) {
     ++passes_;
-    // What was noted earlier has been written anew since.
+    // Any damage that was recorded earlier has since been overwritten.
     storage::forget_damage(data_);
     pause = std::max<steady::duration>(pause, begun_ + every_ - steady::now());
     begun_ = steady::now() + pause;

@@ -1,6 +1,7 @@
 #include "actors/links/peering.hpp"
 
 #include "messages/security_events.hpp"
+#include "storage/cluster/replicator.hpp"
 #include "storage/peer/frame.hpp"
 
 #include <caf/send.hpp>
@@ -46,13 +47,16 @@ status peering::open(const signing_key& link_key) {
   return wire_->open(std::move(how), link_key);
 }
 
-void peering::run(const replica_actor& replica) {
-  links_handlers handlers;
-  handlers.up = [replica](const std::string& node, const peer::hello&) {
-    caf::anon_send(replica, peer_link_changed{node, true});
+void peering::run(const replica_actor& replica, storage::replicator& log) {
+  verifier_.emplace(log.proven(), verifying_threads());
+  // Changes of a link take the same way as its frames, so that they stay in order.
+  const auto pass_on = [this, replica](auto message, const std::vector<bytes_view>& entries = {}) {
+    verifier_->submit(entries, [replica, message = std::move(message)]() mutable { caf::anon_send(replica, std::move(message)); });
   };
-  handlers.down = [replica](const std::string& node) { caf::anon_send(replica, peer_link_changed{node, false}); };
-  handlers.frame = [this, replica](const std::string& node, shared_bytes raw, link_credit_ptr credit) {
+  links_handlers handlers;
+  handlers.up = [pass_on](const std::string& node, const peer::hello&) { pass_on(peer_link_changed{node, true}); };
+  handlers.down = [pass_on](const std::string& node) { pass_on(peer_link_changed{node, false}); };
+  handlers.frame = [this, pass_on, &log](const std::string& node, shared_bytes raw, link_credit_ptr credit) {
     if (const auto found = raw->empty() ? asides_.end() : asides_.find(aside{raw->front()}); found != asides_.end())
       return found->second(node, bytes_view{*raw}.subspan(1), std::move(credit));
     auto frame = peer::decode_frame(*raw);
@@ -60,8 +64,8 @@ void peering::run(const replica_actor& replica) {
       spdlog::warn("peer_frame_malformed peer={} bytes={} problem=\"{}\"", node, raw->size(), render(frame.error()));
       return;
     }
-    caf::anon_send(replica,
-                   peer_frame_arrived{node, std::make_shared<peer::frame>(std::move(*frame)), std::move(credit)});
+    const auto decoded = std::make_shared<peer::frame>(std::move(*frame));
+    pass_on(peer_frame_arrived{node, decoded, std::move(credit)}, entries_to_verify(*decoded, log.checked_up_to()));
   };
   handlers.refused = [this](link_refusal reason, const std::string&, const std::string& address) {
     const std::lock_guard lock{mutex_};
@@ -129,6 +133,7 @@ admin::links_status peering::picture() const {
 
 void peering::stop() {
   wire_->stop();
+  verifier_.reset();
   const std::lock_guard lock{mutex_};
   security_ = nullptr;
 }

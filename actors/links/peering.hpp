@@ -4,6 +4,7 @@
 //
 // Threads: any, but open(), run() and stop(), which the node calls in this order.
 
+#include "actors/links/frame_verifier.hpp"
 #include "actors/links/links.hpp"
 #include "messages/actors.hpp"
 #include "messages/admin/service_status.hpp"
@@ -16,6 +17,9 @@
 #include <optional>
 
 namespace signet {
+namespace storage {
+class replicator;
+}
 
 /// What nodes say to each other beside the log, from level 2 on; bots from level 3.
 /// The first byte of such a frame; one for the replica begins with 0.
@@ -30,8 +34,8 @@ public:
   const std::shared_ptr<links>& wire() const { return wire_; }
   /// Takes the port. Errors of links::open.
   status open(const signing_key& link_key);
-  /// Accepts and dials; the replica hears of it. Once.
-  void run(const replica_actor& replica);
+  /// Accepts and dials; the replica hears of it. Once. `log` must live until stop().
+  void run(const replica_actor& replica, storage::replicator& log);
   /// Before run(). It is called on the thread of the links.
   using aside_handler = std::function<void(const std::string& node, bytes_view content, link_credit_ptr credit)>;
   void listen(aside kind, aside_handler handler) { asides_[kind] = std::move(handler); }
@@ -56,6 +60,7 @@ private:
   const std::shared_ptr<links> wire_;
 
   std::map<aside, aside_handler> asides_;
+  std::optional<frame_verifier> verifier_;
 
   mutable std::mutex mutex_;
   security_actor security_;

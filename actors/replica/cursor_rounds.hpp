@@ -1,12 +1,12 @@
 #pragma once
 // CURSOR ROUNDS: what a device has acknowledged at other nodes, before its cursor is read here.
 //
-// The problem: every node gathers acknowledgements for a moment before it writes them. A device that goes on at another
-// node at once would be given again what it has dealt with. The idea: the node that it comes to asks all others to
-// write what they have gathered of this device, and reads its cursor when it has applied as much of the log as they had
-// then. Nobody has to answer: a node may be dead, or too old to know the question. Whoever waits has a time limit.
+// Every node buffers acknowledgements briefly before writing them, so a device that reconnects to another node at once
+// would receive duplicates. That node therefore asks all others to flush the device's acknowledgements, and reads the
+// cursor once it has applied the log as far as they had. The wait has a timeout, because a node may be down or too old
+// to know the request.
 //
-// The question is an admin_request {"do": "cursor", "identity": HEX, "device": HEX}, its answer {"applied": INDEX}.
+// The request is an admin_request {"do": "cursor", "identity": HEX, "device": HEX}; the reply is {"applied": INDEX}.
 // Decides nothing else; one thread.
 
 #include "messages/events.hpp"

@@ -65,7 +65,7 @@ void operator_desk::receive(const storage::peer_request& what, steady_ms now) {
   if (const auto* request = std::get_if<peer::admin_request>(&what.what)) {
     // Answered here or not at all: a question never travels twice.
     const requester from{what.from, request->number};
-    if (request->text.starts_with(record_question))
+    if (request->text.starts_with(record_request_prefix))
       reply(from, record_part(request->text));
     else if (replicator_.cluster().self.role == raft::role::leader && !replicator_.joining())
       handle(from, request->text, now);

@@ -30,7 +30,7 @@ public:
   static constexpr std::uint64_t ping_timeout_ms = 3'000;
   static constexpr std::size_t pending_max = 64;
   static constexpr std::size_t ended_max = 16;
-  static constexpr std::string_view record_question = R"({"do":"record")";  ///< how it begins
+  static constexpr std::string_view record_request_prefix = R"({"do":"record")";  ///< how it begins
 
   /// `replicator` outlives the desk; `first` is drawn at start, so that answers to an earlier process are not mistaken.
   operator_desk(storage::replicator& replicator, std::uint64_t first) : replicator_{replicator}, next_{first} {}

@@ -17,12 +17,30 @@ void read_barrier::publish(log_index applied) {
     then();
 }
 
-void read_barrier::when_visible(log_index index, std::function<void()> then) {
-  if (const std::lock_guard lock{mutex_}; !is_visible(index)) {
-    waiting_.emplace(index, std::move(then));
+void read_barrier::on_request(std::function<void()> wake) {
+  const std::lock_guard lock{mutex_};
+  wake_ = std::move(wake);
+}
+
+void read_barrier::request_apply() {
+  if (is_requested_.exchange(true))
     return;
+  std::unique_lock lock{mutex_};
+  const auto wake = wake_;
+  lock.unlock();
+  if (wake)
+    wake();
+}
+
+void read_barrier::when_visible(log_index index, std::function<void()> then) {
+  std::unique_lock lock{mutex_};
+  if (is_visible(index)) {
+    lock.unlock();
+    return then();
   }
-  then();
+  waiting_.emplace(index, std::move(then));
+  lock.unlock();
+  request_apply();
 }
 
 bool read_barrier::wait(std::chrono::milliseconds patience) {

@@ -19,6 +19,12 @@ public:
   /// For the replica, after a commit. It calls those who wait.
   void publish(log_index applied);
 
+  /// For the replica. `wake` makes it take a turn, in which it asks take_request(). It may be called on any thread.
+  void on_request(std::function<void()> wake);
+  bool take_request() { return is_requested_.exchange(false); }
+  /// Asks the replica to apply what is committed without further delay. Waiting at the barrier does this too.
+  void request_apply();
+
   log_index promised() const { return promised_; }
   bool is_visible(log_index index) const { return index <= visible_.load(); }
   /// `then` runs at once or on the replica's thread, so it must not block.
@@ -28,7 +34,9 @@ public:
 
 private:
   std::atomic<log_index> promised_{}, visible_{};
+  std::atomic<bool> is_requested_ = false;
   std::mutex mutex_;
+  std::function<void()> wake_;
   std::multimap<log_index, std::function<void()>> waiting_;
 };
 

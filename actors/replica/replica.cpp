@@ -9,6 +9,7 @@
 #include <caf/actor_cast.hpp>
 #include <caf/make_message.hpp>
 #include <caf/sec.hpp>
+#include <caf/send.hpp>
 #include <spdlog/spdlog.h>
 
 namespace signet {
@@ -32,6 +33,10 @@ void replica_state::start(replica_services services) {
     std::erase_if(watchers_, [&](const caf::actor& each) { return each.address() == down.source; });
   });
   services_ = std::move(services);
+  services_.barrier->on_request([address = self_->address()] {
+    if (const auto handle = caf::actor_cast<replica_actor>(address))
+      caf::anon_send(handle, turn_atom_v);
+  });
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
   desk_.emplace(*services_.replicator, read_u64(drawn.data()));
@@ -235,6 +240,8 @@ void replica_state::ask_for_turn() {
 void replica_state::turn() {
   turn_pending_ = false;
   auto credits = std::exchange(credits_, {});
+  if (services_.barrier->take_request() || !readers_.empty())
+    services_.replicator->request_apply();
   auto done = services_.replicator->turn(services_.clock->steady(), services_.clock->wall(),
                                          [this](auto frames) { send_frames(std::move(frames)); },
                                          [this](auto answers) { deliver(std::move(answers)); });

@@ -48,7 +48,9 @@ void show_device_lanes(const storage::read_txn& txn, const client_request& reque
   for (const auto& [key, lane] : newest_first)
     if (lanes.size() < device_lanes_shown_max)
       lanes.push_back({{"to", key.second.hex()}, {"n", value(lane.n)}, {"link", lane.link.hex()}});
-  request.answer({{"lanes", lanes}, {"complete", lanes.size() == newest_first.size()}});
+  request.answer({{"lanes", lanes},
+                  {"complete", lanes.size() == newest_first.size()},
+                  {"acknowledged", value(storage::read_cursor(txn, request.who, device))}});
 }
 
 void save_account(request_context& context, const client_request& request) {

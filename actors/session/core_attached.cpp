@@ -36,7 +36,10 @@ bool session_core::is_request(const mqtt::packet& packet) const {
   if (phase_ != phase::attached || publish == nullptr)
     return false;
   const auto role = topic_aliases{aliases_}.resolve(*publish);
-  return role && *role != topic_role::outbox && *role != topic_role::ack;
+  // Another connection of the device may have got that position early.
+  if (role == topic_role::ack)
+    return read_position(publish->payload).value_or(inbox_position{}) > known_end_;
+  return role && *role != topic_role::outbox;
 }
 
 // ---- publish --------------------------------------------------------------------------------------------------------

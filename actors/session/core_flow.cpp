@@ -1,7 +1,9 @@
-// An attached session: answers, deliveries and pictures go out as far as the client and its rights allow.
+// An attached session: sends replies, deliveries and status reports as flow control and the client's rights allow.
 
 #include "actors/session/core.hpp"
 #include "actors/session/standing.hpp"
+#include "messages/envelope/delivery.hpp"
+#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 
@@ -45,6 +47,10 @@ void session_core::pump_delivery() {
     return;
   if (queued_ < settings_.output_pause_bytes)
     output_paused_ = false;
+  // The previous connection may have got messages early. They can be read again only once they are applied.
+  if (const auto needed = delivery_.resend_end();
+      needed > known_end_ && needed > around_.reads.inbox_end(key_.identity))
+    return;
   std::optional<inbox_position> end; // the views do not change within a step
   while (queued_ < settings_.output_pause_bytes) {
     if (auto again = delivery_.take_resend()) {
@@ -55,7 +61,8 @@ void session_core::pump_delivery() {
     if (*quality == mqtt::qos::at_least_once && !delivery_.has_room())
       return;
     if (!end)
-      end = known_end_ = around_.reads.inbox_end(key_.identity);
+      end = around_.reads.inbox_end(key_.identity);
+    known_end_ = std::max(known_end_, *end);
     is_caught_up_ = delivery_.next() > *end && *quality == mqtt::qos::at_least_once;
     if (delivery_.next() > *end || !standing() || ration_.room() == 0)
       return;
@@ -80,25 +87,54 @@ bool session_core::deliver(inbox_position first, inbox_position last, std::size_
   auto pulled = around_.reads.pull(key_.identity, first, last, payload_bytes_max);
   if (!pulled)
     return false;
+  send_delivery(first, std::move(*pulled), again);
+  return true;
+}
+
+void session_core::on(early_delivery& messages) {
+  if (!lacks(messages.last))
+    return;
+  // Once the messages are applied, an erasure may have followed, and only the store knows of that.
+  const auto applied_end = around_.reads.inbox_end(key_.identity);
+  if (applied_end >= delivery_.next() && !SIGNET_BUG("DELIVER_ERASED"))
+    pump_delivery();
+  if ((applied_end >= messages.first && !SIGNET_BUG("DELIVER_ERASED")) || !may_send(messages) || !standing())
+    return;
+  known_end_ = std::max(known_end_, messages.last);
+  send_delivery(messages.first, {*messages.payload, messages.last}, nullptr);
+}
+
+bool session_core::may_send(const early_delivery& messages) const {
+  // A resend must fit the same positions into one publish, and the packer estimates sizes generously.
+  const auto size_bytes = 2 * messages.payload->size() + delivery_bytes_min;
+  const auto quality = subscribed_.of(topic_role::inbox);
+  if (phase_ != phase::attached || !quality || messages.first != delivery_.next() || value(delivery_.resend_end()) != 0)
+    return false;
+  if (*quality == mqtt::qos::at_least_once && !delivery_.has_room())
+    return false;
+  return size_bytes <= payload_bytes_max_ && queued_ < settings_.output_pause_bytes &&
+         (!facts_.asks_pulse || messages.payload->size() <= ration_.room());
+}
+
+void session_core::send_delivery(inbox_position first, pulled messages, const delivery_in_flight* again) {
   mqtt::publish packet;
   packet.topic = topic_of(topic_role::inbox);
-  packet.payload = std::move(pulled->payload);
+  packet.payload = std::move(messages.payload);
   if (again) {
     packet.quality = mqtt::qos::at_least_once;
     packet.dup = true;
     packet.id = again->id;
   } else if (subscribed_.of(topic_role::inbox) == mqtt::qos::at_least_once) {
     packet.quality = mqtt::qos::at_least_once;
-    packet.id = delivery_.sent(pulled->last);
+    packet.id = delivery_.sent(messages.last);
     if (facts_.asks_pulse)
       ration_.sent(packet.id, packet.payload.size(), now_.steady);
   } else {
-    delivery_.sent_unacknowledged(pulled->last);
+    delivery_.sent_unacknowledged(messages.last);
   }
   queued_ += packet.payload.size() + publish_overhead;
-  delivered_ += value(pulled->last) - value(first) + 1;
+  delivered_ += value(messages.last) - value(first) + 1;
   send(std::move(packet));
-  return true;
 }
 
 bool session_core::standing() {

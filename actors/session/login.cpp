@@ -42,7 +42,7 @@ session_login::next session_login::take_findings(signature_findings found, const
     for (const auto& each : vouchers(with))
       if (each.key == with.context.node_key.public_half() && known_nodes_->find(each.by.hex()) != std::string::npos) {
         challenge.props.add_user(std::string{voucher_property}, to_text(each));
-        break; // a stranger gets 512 bytes
+        break; // an unauthenticated client gets 512 bytes
       }
     return challenge;
   }

@@ -1,6 +1,6 @@
 #pragma once
-// LOGIN: from a stranger's CONNECT to a proven session, by a token or by a challenge. Each call says what is to happen
-// next; sending, waiting and deadlines are the session's.
+// LOGIN: authenticates a CONNECT by token or by challenge. Each call returns the next action; the session handles
+// sending, waiting and deadlines.
 
 #include "actors/session/mqtt_rules.hpp"
 #include "actors/session/proof.hpp"

@@ -91,7 +91,7 @@ void announce_key(request_context& context, const client_request& request) {
   if (!context.admit(context.key_announcements, request))
     return;
   const auto txn = context.services.disk->read();
-  if (const auto code = storage::judge_reader(txn, *record);
+  if (const auto code = storage::validate_reader_record(txn, *record);
       code != ec::ok || std::ranges::count(storage::read_readers(txn, request.who), *record) > 0)
     return request.answer(code);
   context.propose(reader_named_entry(*record), request);

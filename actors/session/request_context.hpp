@@ -17,6 +17,7 @@ struct request_context {
   token_bucket lookups{lookups_per_second, lookups_per_second};
   token_bucket key_announcements{1, 10};
   token_bucket account_writes{2, 20};
+  token_bucket push_changes{1, 10};
   token_bucket signals{100, 1'000};
 
   /// Takes `cost` tokens. False: there are too few, and the request has been answered with `rate_limited`.

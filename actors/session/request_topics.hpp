@@ -37,6 +37,7 @@ request_handler handle_account_request;
 request_handler handle_query_request;
 request_handler handle_actor_request;
 request_handler handle_progress_request;
+request_handler handle_push_request;
 
 inline constexpr request_topic request_topics[] = {
     {"signet/v1/readers", 2, flow_control::credit, handle_readers_request},
@@ -47,6 +48,7 @@ inline constexpr request_topic request_topics[] = {
     {"signet/v1/query", 3, flow_control::credit, handle_query_request},
     {"signet/v1/actor", 4, flow_control::credit, handle_actor_request},
     {"signet/v1/progress", 4, flow_control::credit, handle_progress_request},
+    {"signet/v1/push", 4, flow_control::credit, handle_push_request},
 };
 
 } // namespace signet

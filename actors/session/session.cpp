@@ -26,6 +26,8 @@ using std::chrono::milliseconds;
 
 // Deadlines closer than this get a timer of their own; the others wait for the registry's ticker.
 constexpr std::uint64_t own_timer_ms_max = 150;
+// A session that falls further behind pulls its messages from the store.
+constexpr unsigned early_deliveries_max = 4;
 // For what other nodes know of a cursor: they answer within some ms, or not at all.
 constexpr milliseconds cursor_timeout{300};
 // The inbox of a device could not be taken now: there is no majority.
@@ -77,6 +79,7 @@ private:
   void arrived(packets_arrived& read);
   void take(session_input from_link);
   void take_held();
+  void deliver_early(const early_delivery& messages);
   void step(session_input input);
   void advance(session_input input);
   void settle();
@@ -131,6 +134,8 @@ private:
   std::optional<request_dispatcher> requests_;
   std::optional<session_share> share_;
   std::optional<permalink> following_;
+  inbox_readers::subscription reading_;
+  std::shared_ptr<std::atomic<unsigned>> early_waiting_ = std::make_shared<std::atomic<unsigned>>(0);  // in the mailbox
   wake_flag wake_;
   caf::typed_response_promise<yielded> handing_over_;
   steady_ms wake_at_ = never;    // asked of the registry
@@ -186,6 +191,7 @@ caf::behavior session_state::make_behavior() {
             wake_.lower();
             step(in::inbox_grew{});
           },
+          [this](const early_delivery& messages) { deliver_early(messages); },
           [this](const identity_changed&) { step(in::identity_moved{}); },
           [this](const close_asked& why) { step(in::close{why.reason}); },
           [this](yield_asked) -> caf::result<yielded> {
@@ -228,6 +234,13 @@ void session_state::take_held() {
   while (auto next = input_->next())
     advance(std::move(*next));
   settle();
+}
+
+void session_state::deliver_early(const early_delivery& messages) {
+  --*early_waiting_;
+  step(messages);
+  if (core_->lacks(messages.last))
+    services_->barrier->request_apply();
 }
 
 void session_state::step(session_input input) {
@@ -442,6 +455,13 @@ void session_state::act(out::follow& what) {
   following_ = what.who;
   requests_.emplace(self_, *services_, core_->key());
   self_->send(services_->fanout, follow_atom_v, what.who, me(), wake_);
+  reading_ = services_->inboxes->subscribe(what.who, [to = self_->address(), waiting = early_waiting_, barrier = services_->barrier](const early_delivery& messages) {
+    if (*waiting >= early_deliveries_max)
+      return barrier->request_apply();
+    ++*waiting;
+    if (const auto session = caf::actor_cast<caf::actor>(to))
+      caf::anon_send(session, messages);
+  });
 }
 
 void session_state::act(out::ask_inbox&) {

@@ -2,6 +2,7 @@
 // SESSION: one actor for each connection. Receives, asks session_core, does what it says. Lives as long as its
 // connection: it ends after link_lost, or after it has closed the link itself.
 
+#include "actors/delivery/inbox_readers.hpp"
 #include "actors/session/signal_board.hpp"
 #include "actors/files/files.hpp"
 #include "actors/replica/read_barrier.hpp"
@@ -17,6 +18,8 @@
 #include <memory>
 
 namespace signet {
+
+class push_service;
 
 class admission;
 class query_service_handle;
@@ -43,10 +46,12 @@ struct session_services {
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
   std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
+  std::shared_ptr<inbox_readers> inboxes = std::make_shared<inbox_readers>(barrier);
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>();
   std::shared_ptr<query_service_handle> queries;  ///< null: this node answers none
+  std::shared_ptr<push_service> push;             ///< null: Web Push is off
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe
   random_source* random = &system_random();

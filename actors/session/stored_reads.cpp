@@ -71,7 +71,7 @@ std::optional<permalink> stored_reads::owner_of(const signet::link& version) {
 }
 
 bool stored_reads::admits(const permalink& who, const digest& invitation, wall_ms now) {
-  return storage::judge_newcomer(txn(), who, invitation, now) != storage::entrance::refused;
+  return storage::decide_admission(txn(), who, invitation, now) != storage::entrance::refused;
 }
 
 bool stored_reads::is_banned(const permalink& who) { return storage::read_person(txn(), who).banned; }

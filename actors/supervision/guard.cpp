@@ -75,7 +75,7 @@ void stop_if_storage_failed(const std::exception_ptr& failure) {
     std::rethrow_exception(failure);
   } catch (const storage::storage_failure& why) {
     storage::note_damage(why);
-    if (storage::begins_anew())
+    if (storage::will_restart())
       spdlog::error("store_damage_met reason=\"{}\" next=\"the process restarts automatically and repairs the store\"", cut(why.what()));
     else
       spdlog::critical("storage_failed reason=\"{}\" exit=71 next=\"stop using this disk or file: signet verify DATA names what is wrong\"",

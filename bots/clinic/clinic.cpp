@@ -1,4 +1,4 @@
-// CLINIC: an appointment desk. Each day is an actor, so of all who want one slot at once, one gets it.
+// CLINIC: books appointments. Each day is an actor, so only one of several concurrent requests for a slot succeeds.
 // Staff are named by their permalinks: signet bot config clinic staff=PERMALINK,PERMALINK
 #include "clinic.capnp.h"
 

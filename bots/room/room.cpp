@@ -2,6 +2,7 @@
 // order.
 #include "room.capnp.h"
 
+#include <algorithm>
 #include <signet/bot.hpp>
 
 namespace {
@@ -9,7 +10,8 @@ namespace {
 using namespace room;
 using signet::bots::context;
 
-constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200;
+constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200,
+                      managers_max = 32;
 constexpr std::size_t page = 3'000; // members that one turn can read
 
 std::optional<signet::permalink> person_named(capnp::Text::Reader hex) {
@@ -24,7 +26,7 @@ std::optional<signet::permalink> owner_of(context& c) {
 }
 
 /// One page of members, and a timer for the next.
-void send_on(context& c) {
+void send_on(context& c, const std::string& content_type = "application/json") {
   auto state = c.state<Room>();
   const auto number = state.getSent() + 1;
   std::string reached;
@@ -36,7 +38,7 @@ void send_on(context& c) {
         people.push_back(who.person());
     const auto file = signet::digest::parse(row->getFile().cStr()).value_or(signet::digest{});
     if (!people.empty())
-      c.send({signet::to_many, "Said", "application/json", signet::bots::parcel{*row}.body, {}, {}, people, file});
+      c.send({signet::to_many, "Said", content_type, signet::bots::parcel{*row}.body, {}, {}, people, file});
     reached = members.size() == page ? members.back().first.text() : "";
   }
   state.setReached(reached);
@@ -53,6 +55,75 @@ void need_member(context& c) {
 }
 bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == c.user().hex(); }
 
+void forward(context& c, Said::Reader came, const std::string& quiet) {
+  need_member(c);
+  auto state = c.state<Room>();
+  state.setSaid(state.getSaid() + 1);
+  auto said = c.table<Said>("history").put(state.getSaid(), c.user());
+  said.setRoom(c.key().text());
+  said.setNumber(state.getSaid());
+  said.setAuthor(c.user().hex());
+  said.setSigned(came.getSigned());
+  if (came.hasFile())
+    said.setFile(came.getFile());
+  if (!owner_of(c))
+    said.setText(came.getText());
+  const bool is_next = state.getSent() + 1 == state.getSaid();
+  send_on(c, quiet.empty() || !is_next ? "application/json" : "application/json; quiet=" + quiet);
+}
+
+void check_admission(context& c, Admit::Reader request) {
+  c.validate(request.getAdd().size() + request.getRemove().size() <= admitted_max &&
+                 request.getAdmins().size() + request.getSuccessors().size() <= managers_max,
+             "That is too many at a time.");
+  for (const auto list : {request.getAdd(), request.getRemove(), request.getAdmins(), request.getSuccessors()})
+    for (const auto who : list)
+      c.validate(person_named(who).has_value(), "Name a person by their permalink.");
+}
+
+/// Outsiders cannot guess such a name.
+bool has_group_name(context& c) {
+  const auto suffix = c.key().text().substr(2 * signet::permalink::size + 1);
+  return suffix.size() == 32 && suffix.find_first_not_of("0123456789abcdef") == std::string::npos;
+}
+
+bool may_admit(context& c, Admit::Reader request) {
+  if (!owner_of(c))
+    return false;
+  const auto managers = c.table<Manager>("managers").after("", managers_max);
+  if (const auto own = c.table<Manager>("managers").find(c.user()))
+    return std::ranges::none_of(managers, [&](const auto& each) { return each.second.getRank() < own->getRank(); });
+  if (!managers.empty())
+    return false;
+  // A room that has lost its state, or that an earlier release has run, cannot know who has succeeded its owner.
+  const auto members = c.table<Member>("members");
+  const bool is_vacant = members.after("", 1).empty() || (members.find(c.user()) && !members.find(*owner_of(c)));
+  return owner_of(c) == c.user() || (is_vacant && has_group_name(c) && request.getCharter() > 0);
+}
+
+void admit(context& c, Admit::Reader request) {
+  for (const auto who : request.getRemove()) {
+    c.table<Member>("members").erase(*person_named(who));
+    c.table<Manager>("managers").erase(*person_named(who));
+  }
+  for (const auto who : request.getAdd())
+    c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
+}
+
+void set_managers(context& c, Admit::Reader request) {
+  if (request.getCharter() == 0)
+    return;
+  c.state<Room>().setCharter(request.getCharter());
+  const auto managers = c.table<Manager>("managers");
+  for (const auto& [who, manager] : managers.after("", managers_max))
+    managers.erase(who);
+  std::uint32_t rank = 0;
+  for (const auto who : request.getSuccessors())
+    managers.put(*person_named(who), *person_named(who)).setRank(++rank);
+  for (const auto who : request.getAdmins())
+    managers.put(*person_named(who), *person_named(who)).setRank(0);
+}
+
 } // namespace
 
 SIGNET_BOT(room) {
@@ -67,16 +138,19 @@ SIGNET_BOT(room) {
     tell_room(c, ban);
   });
   on<Admit>([=](context& c, Admit::Reader request) {
-    c.validate(request.getAdd().size() + request.getRemove().size() <= admitted_max, "That is too many at a time.");
-    for (const auto list : {request.getAdd(), request.getRemove()})
-      for (const auto who : list)
-        c.validate(person_named(who).has_value(), "Name a person by their permalink.");
+    check_admission(c, request);
     tell_room(c, request);
   });
   on<Say>([](context& c, Say::Reader say) {
     c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max,
                "That is too long.");
-    c.tell("room", say.getRoom(), c.make<Said>([&](Said::Builder said) {
+    check_admission(c, say.getAdmit());
+    c.tell("room", say.getRoom(), c.make<Post>([&](Post::Builder post) {
+      if (say.getQuiet() == "all" || say.getQuiet() == "author")
+        post.setQuiet(say.getQuiet());
+      if (say.hasAdmit())
+        post.setAdmit(say.getAdmit());
+      auto said = post.initSaid();
       said.setSigned(c.message().signed_by_author);
       said.setText(say.getText());
       if (!c.message().file.is_zero())
@@ -86,7 +160,9 @@ SIGNET_BOT(room) {
 
   auto& each = actor_kind("room");
   each.on_dead_letter(skip);
-  each.on_timer("send", send_on);
+  each.on_timer("send", [](context& c) { send_on(c); });
+  // Clients ask before they appoint an admin, because earlier releases of this bot know none.
+  each.on_query("has-admins", [](context& c) { c.reply("yes"); });
 
   each.on<Join>([](context& c, Join::Reader) {
     c.validate(!owner_of(c) && !c.table<Member>("banned").find(c.user()), "You may not join this room.");
@@ -100,32 +176,28 @@ SIGNET_BOT(room) {
 
   each.on<Leave>([](context& c, Leave::Reader) {
     c.table<Member>("members").erase(c.user());
+    c.table<Manager>("managers").erase(c.user());
     if (!owner_of(c))
       c.reply("Left: " + c.key().text());
   });
 
   each.on<Admit>([](context& c, Admit::Reader request) {
-    c.validate(owner_of(c) == c.user(), "That is for the owner of a closed room.");
-    for (const auto who : request.getRemove())
-      c.table<Member>("members").erase(*person_named(who));
-    for (const auto who : request.getAdd())
-      c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
+    c.validate(may_admit(c, request), "That is for the owner of a closed room.");
+    admit(c, request);
+    if (request.getCharter() >= c.state<Room>().getCharter())
+      set_managers(c, request);
   });
 
-  each.on<Said>([](context& c, Said::Reader came) {
-    need_member(c);
-    auto state = c.state<Room>();
-    state.setSaid(state.getSaid() + 1);
-    auto said = c.table<Said>("history").put(state.getSaid(), c.user());
-    said.setRoom(c.key().text());
-    said.setNumber(state.getSaid());
-    said.setAuthor(c.user().hex());
-    said.setSigned(came.getSigned());
-    if (came.hasFile())
-      said.setFile(came.getFile());
-    if (!owner_of(c))
-      said.setText(came.getText());
-    send_on(c);
+  each.on<Said>([](context& c, Said::Reader came) { forward(c, came, ""); });
+
+  each.on<Post>([](context& c, Post::Reader post) {
+    forward(c, post.getSaid(), post.getQuiet() == "author" ? c.user().hex() : post.getQuiet().cStr());
+    if (!post.hasAdmit() || !may_admit(c, post.getAdmit()))
+      return;
+    admit(c, post.getAdmit());
+    // Of two concurrent changes the first one counts, as it does for the members.
+    if (post.getAdmit().getCharter() > c.state<Room>().getCharter())
+      set_managers(c, post.getAdmit());
   });
 
   each.on<History>([](context& c, History::Reader request) {

@@ -1,5 +1,6 @@
 #pragma once
-// The fields that contract 2 adds to JSON lines (docs/actors.md), and what turn_json.cpp shares with them.
+// The fields that contract 2 adds to JSON lines (docs/reference/bot-protocol/actors.md), and what turn_json.cpp shares
+// with them.
 
 #include "json_fields.hpp"
 #include "signet/turn.hpp"

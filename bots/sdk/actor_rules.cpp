@@ -111,7 +111,7 @@ std::optional<std::string> judge_request(const http_request& request) {
   return std::nullopt;
 }
 
-std::optional<std::string> judge_address(const actor_mail& mail, const std::vector<std::string>* kinds) {
+std::optional<std::string> validate_mail_address(const actor_mail& mail, const std::vector<std::string>* kinds) {
   const auto kind = mail.actor.substr(0, mail.actor.find('/'));
   if (kinds == nullptr)
     return "there is no bot " + mail.bot;

@@ -1,5 +1,5 @@
 #pragma once
-// What a node and the world of tests must judge alike.
+// Validation rules that the node and the test environment share.
 
 #include "signet/turn.hpp"
 
@@ -23,7 +23,7 @@ std::optional<std::string> method_after_redirect(long status, const std::string&
 std::optional<std::string> judge_request(const http_request& request);
 
 /// Why a program with these kinds takes no such mail; nothing: it does. Null: there is no such bot.
-std::optional<std::string> judge_address(const actor_mail& mail, const std::vector<std::string>* kinds);
+std::optional<std::string> validate_mail_address(const actor_mail& mail, const std::vector<std::string>* kinds);
 
 struct actor_address {
   std::string bot, actor;

@@ -1,6 +1,6 @@
 #pragma once
-// The lines with which a running handler makes the result of an effect durable (docs/invocations.md). It sends a result
-// that has only `id` and the new entries of `outside`.
+// The lines with which a running handler makes the result of an effect durable
+// (docs/reference/bot-protocol/journals.md). It sends a result that has only `id` and the new entries of `outside`.
 
 #include "signet/turn.hpp"
 

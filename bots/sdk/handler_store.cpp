@@ -8,40 +8,40 @@ namespace signet::bots {
 class handler_store::kept_handler {
 public:
   kept_handler(const program::parts& kind, turn_request request)
-      : now_{std::move(request)}, course_{now_}, turn_{kind, course_.request(0), course_, outside_} {
+      : now_{std::move(request)}, replay_{now_}, turn_{kind, replay_.request(0), replay_, outside_} {
     now_.journal = {};
-    course_.keeps_dialogue_in = &dialogue_;
+    replay_.keeps_dialogue_in = &dialogue_;
   }
 
   /// The number of turns that it has seen.
-  std::size_t seen() const { return course_.past.size(); }
+  std::size_t seen() const { return replay_.past.size(); }
   const context::parts& turn() const { return turn_; }
-  bool can_resume() const { return dialogue_ && course_.waiting && !course_.awaited.empty(); }
+  bool can_resume() const { return dialogue_ && replay_.waiting && !replay_.awaited.empty(); }
 
   turn_result run_turn(const turn_request& request, const outside_world& outside, const row_source& more_rows,
                        const checkpoint_sink& checkpoint) {
     if (dialogue_)
       now_ = request;
-    course_.first_live = std::min(course_.first_live, seen());
-    auto& current = course_.live.emplace_back(now_);
+    replay_.first_live = std::min(replay_.first_live, seen());
+    auto& current = replay_.live.emplace_back(now_);
     outside_ = outside;
-    course_.checkpoint = checkpoint;
-    course_.more_rows = [&](const rows_wanted& wanted) {
+    replay_.checkpoint = checkpoint;
+    replay_.more_rows = [&](const rows_wanted& wanted) {
       const bool has_read = more_rows && more_rows(wanted);
       if (has_read)
         current.rows.push_back(request.rows.back());
       return has_read;
     };
     auto result = result_of_run(turn_, context_, run());
-    course_.more_rows = nullptr;
+    replay_.more_rows = nullptr;
     current.config.clear();
     if (!result.journal || !result.journal->resumable) {
       dialogue_.reset();
       return result;
     }
     // The next turn must know no more of the state than a replay would.
-    const bool has_state = result.journal->keeps_state || course_.known_state;
-    course_.past.push_back({.request = {}, .saw_state = has_state, .awaited = course_.awaited, .was_live = true});
+    const bool has_state = result.journal->keeps_state || replay_.known_state;
+    replay_.past.push_back({.request = {}, .saw_state = has_state, .awaited = replay_.awaited, .was_live = true});
     return result;
   }
 
@@ -51,13 +51,13 @@ public:
     if (!dialogue_) {
       failed = run();
     } else if (!request.journal.empty()) { // otherwise other steps of this wait may be reading the context
-      std::ranges::move(read_journal(request), std::back_inserter(course_.past));
+      std::ranges::move(read_journal(request), std::back_inserter(replay_.past));
       failed = run();
     }
-    if (auto step = !failed && can_resume() ? course_.waiting->step_at(*request.step) : nullptr)
+    if (auto step = !failed && can_resume() ? replay_.waiting->step_at(*request.step) : nullptr)
       return step;
     instead = result_of_run(turn_, context_, failed);
-    if (!failed && !dialogue_ && course_.waiting) {
+    if (!failed && !dialogue_ && replay_.waiting) {
       instead.error = "c.run needs a dialogue that the handler returns, and not one that it runs itself";
       instead.rule.attempts = 1;
     } else {
@@ -71,7 +71,7 @@ private:
 
   turn_request now_;
   outside_world outside_;
-  course course_;
+  course replay_;
   context::parts turn_;
   context context_{turn_};
   std::optional<dialogue> dialogue_; // last, so that it is destroyed first

@@ -24,7 +24,7 @@ constexpr std::string_view erased_caller_error =
     "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
     "result, then drop this letter";
 
-turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
+turn_start decide_answer_start(const actor_mail& answer, const turn_situation& now) {
   const bool is_awaited =
       now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == turn_of_call(answer.call)));
   if (!is_awaited)
@@ -40,14 +40,14 @@ turn_start judge_answer(const actor_mail& answer, const turn_situation& now) {
                                                                  : turn_start{start::resumes};
 }
 
-turn_start judge_cancellation(const turn_situation& now) {
+turn_start decide_cancellation_start(const turn_situation& now) {
   if (now.is_cancelled && now.last_step != nullptr)
     return {start::resumes};
   return now.is_cancelled && (now.is_calling || now.is_retry) ? turn_start{start::is_rejected, deleted_journal_error}
                                                               : turn_start{start::is_skipped};
 }
 
-std::optional<std::string> judge_suspension(bool resumes, const turn_result& result) {
+std::optional<std::string> validate_suspension(bool resumes, const turn_result& result) {
   const auto& update = *result.journal;
   const auto calls = static_cast<std::size_t>(std::ranges::count(result.mail, mail_kind::call, &actor_mail::kind));
   if (std::ranges::any_of(result.mail, [](const actor_mail& mail) {
@@ -65,11 +65,11 @@ std::optional<std::string> judge_suspension(bool resumes, const turn_result& res
 
 } // namespace
 
-turn_start judge_start(const turn_cause& cause, const turn_situation& now) {
+turn_start decide_turn_start(const turn_cause& cause, const turn_situation& now) {
   if (const auto* mail = std::get_if<actor_mail>(&cause); mail != nullptr && mail->cancels)
-    return judge_cancellation(now);
+    return decide_cancellation_start(now);
   if (const auto* mail = std::get_if<actor_mail>(&cause))
-    return mail->answers()      ? judge_answer(*mail, now)
+    return mail->answers()      ? decide_answer_start(*mail, now)
            : mail->type.empty() ? turn_start{start::is_rejected, erased_mail_error}
                                 : turn_start{start::runs};
   if (now.is_deadline)
@@ -104,8 +104,8 @@ void waive_deadline(turn_request& request, bool is_retry) {
     mail->deadline = no_deadline;
 }
 
-std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
-                                                const turn_result& result) {
+std::optional<std::string> validate_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
+                                                   const turn_result& result) {
   if (resumes && !result.journal)
     return "this release cannot resume a journal; build it with the current SDK, or roll back to a release that can";
   const auto* mail = std::get_if<actor_mail>(&cause);
@@ -119,7 +119,7 @@ std::optional<std::string> judge_journal_update(const turn_cause& cause, bool re
            "this letter";
   if (!result.journal || result.journal->what != journal_update::kind::suspend)
     return std::nullopt;
-  return judge_suspension(resumes, result);
+  return validate_suspension(resumes, result);
 }
 
 suspension suspension_of(const turn_result& result, std::size_t wait) {
@@ -175,7 +175,7 @@ std::size_t size_of(const journal_step& step) {
   return out;
 }
 
-std::optional<std::string> judge_journal_size(std::size_t size_bytes, bool is_resumable) {
+std::optional<std::string> validate_journal_size(std::size_t size_bytes, bool is_resumable) {
   const auto limit = is_resumable ? resumable_journal_bytes_max : journal_bytes_max;
   if (size_bytes <= limit)
     return std::nullopt;

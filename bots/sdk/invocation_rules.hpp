@@ -57,7 +57,7 @@ struct turn_start {
   kind what = kind::runs;
   std::string_view error{};
 };
-turn_start judge_start(const turn_cause& cause, const turn_situation& now);
+turn_start decide_turn_start(const turn_cause& cause, const turn_situation& now);
 /// Whether the error of a dead letter is one of these rules, and not of a handler.
 bool is_rejection(std::string_view error);
 
@@ -67,8 +67,8 @@ wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms);
 /// A callee that has begun is not stopped by the deadline. Call it when the request is otherwise complete.
 void waive_deadline(turn_request& request, bool is_retry);
 /// Why this result cannot end a turn with this request; nothing: it can.
-std::optional<std::string> judge_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
-                                                const turn_result& result);
+std::optional<std::string> validate_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
+                                                   const turn_result& result);
 /// How a handler that suspends waits.
 struct suspension {
   bool blocks = false;   ///< its actor handles nothing else
@@ -86,7 +86,7 @@ actor_mail refusal_of(const actor_mail& call, std::string_view sentence);
 journal_step make_step(turn_request request, const turn_result& result);
 std::size_t size_of(const journal_step& step);
 /// Nothing: a journal of this size is allowed.
-std::optional<std::string> judge_journal_size(std::size_t size_bytes, bool is_resumable);
+std::optional<std::string> validate_journal_size(std::size_t size_bytes, bool is_resumable);
 
 /// Whether a name belongs to c.effect or c.http, and not to a file, an object or a note of the node.
 inline bool is_external(std::string_view outside_name) { return !outside_name.starts_with("signet:"); }

@@ -1,5 +1,6 @@
 #pragma once
-// The lines with which a running handler reads rows (docs/actors.md). It asks as a result with `read` does.
+// The lines with which a running handler reads rows (docs/reference/bot-protocol/actors.md). It asks as a result with
+// `read` does.
 
 #include "signet/turn.hpp"
 

@@ -237,8 +237,8 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   result.seals.clear();
   const auto* mail = std::get_if<actor_mail>(&parts.cause());
   const bool was_called = parts.course.answered || parts.answer(mail_kind::refusal, "This could not be done.");
-  const bool is_stranger = mail && !mail->bot.empty() && std::ranges::count(parts.declared.open_to, mail->bot) == 0;
-  result.rule = {.pause = was_called || is_stranger ? false : parts.declared.pause};
+  const bool is_unauthorized = mail && !mail->bot.empty() && std::ranges::count(parts.declared.open_to, mail->bot) == 0;
+  result.rule = {.pause = was_called || is_unauthorized ? false : parts.declared.pause};
   return std::move(result);
 }
 

@@ -31,7 +31,7 @@ struct wait_state {
 
   phase stands = phase::created;
   wall_ms ends{};                     ///< of a call or a sleep that has started
-  const actor_mail* answer = nullptr; ///< to the call, or the refusal that a group throws; in a request of the course
+  const actor_mail* answer = nullptr; ///< to the call, or the refusal that a group throws; in a request of the replay
   std::size_t winner = 0;             ///< of `first`
 };
 
@@ -39,7 +39,7 @@ struct wait_state {
 class running_wait {
 public:
   virtual ~running_wait() = default;
-  /// Takes the turns that the course has. False: the handler suspends, and this may be called again with more turns.
+  /// Consumes the turns of the replay. False: the handler suspends, and this may be called again with more turns.
   virtual bool run() = 0;
   /// Null: that member is not a step.
   virtual std::shared_ptr<step_function> step_at(std::size_t /*index*/) const { return nullptr; }

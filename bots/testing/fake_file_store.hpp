@@ -1,5 +1,5 @@
 #pragma once
-// The files and objects of a world. All of its bots see all of them.
+// The files and objects of a test environment, shared by all of its bots.
 
 #include "signet/turn.hpp"
 

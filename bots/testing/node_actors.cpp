@@ -1,4 +1,4 @@
-// Keyed actors in the world of tests: addresses, mail, rings.
+// Keyed actors in the test environment: addresses, mail and call cycles.
 #include "actor_rules.hpp"
 #include "node.hpp"
 #include "schedule.hpp"
@@ -43,7 +43,7 @@ std::optional<std::string> node::judge(bot_at_work& bot, const bots::turn_result
     return "a message was refused: not_for_here";
   for (const auto& mail : result.mail) {
     const auto* to = mail.bot.empty() ? &bot : find_bot(mail.bot);
-    if (auto wrong = judge_address(mail, to ? &to->program->manifest().actors : nullptr))
+    if (auto wrong = validate_mail_address(mail, to ? &to->program->manifest().actors : nullptr))
       return wrong;
   }
   try {

@@ -1,4 +1,4 @@
-// Runs a turn in the world of tests, and brings it what it asks for: rows, and the world outside.
+// Runs a turn in the test environment and serves its requests for rows and external calls.
 #include "actor_rules.hpp"
 #include "node.hpp"
 

@@ -1,4 +1,4 @@
-// Invocations in the world of tests: journals, pins and dead letters.
+// Invocations in the test environment: journals, pins and dead letters.
 #include "node.hpp"
 
 #include <algorithm>
@@ -35,15 +35,15 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
   else if (ends_call(cause) == where.deadline.has_value() || cause.is_deadline || is_cancellation(cause))
     out.resumed = where.suspended;
   const auto* steps = out.resumed ? out.resumed->steps.get() : nullptr;
-  out.start = bots::judge_start(cause.what, {.has_journals = true,
-                                             .is_retry = cause.letter != 0,
-                                             .is_calling = where.deadline.has_value(),
-                                             .is_deadline = cause.is_deadline,
-                                             .follows_retry = cause.follows_retry,
-                                             .has_journal = out.resumed.has_value(),
-                                             .last_step = steps != nullptr ? &steps->back() : nullptr,
-                                             .last_number = out.resumed ? out.resumed->last_number : 0,
-                                             .is_cancelled = out.resumed && cancels(cause, *out.resumed)});
+  out.start = bots::decide_turn_start(cause.what, {.has_journals = true,
+                                                   .is_retry = cause.letter != 0,
+                                                   .is_calling = where.deadline.has_value(),
+                                                   .is_deadline = cause.is_deadline,
+                                                   .follows_retry = cause.follows_retry,
+                                                   .has_journal = out.resumed.has_value(),
+                                                   .last_step = steps != nullptr ? &steps->back() : nullptr,
+                                                   .last_number = out.resumed ? out.resumed->last_number : 0,
+                                                   .is_cancelled = out.resumed && cancels(cause, *out.resumed)});
   if (out.start.what != start::resumes && out.start.what != start::is_rejected)
     out.resumed.reset();
   const auto is_elsewhere = [&](const invocation& of) { return of.release.moved || of.release.program != bot.program; };
@@ -57,7 +57,7 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
 std::optional<std::string> node::follow_journal(conversation& where, const waiting& cause, const turn_plan& plan,
                                                 const bots::turn_request& request, const bots::turn_result& result) {
   using enum bots::journal_update::kind;
-  if (auto wrong = bots::judge_journal_update(cause.what, plan.resumed.has_value(), cause.letter != 0, result))
+  if (auto wrong = bots::validate_journal_update(cause.what, plan.resumed.has_value(), cause.letter != 0, result))
     return wrong;
   const auto update = result.journal ? result.journal->what : keep;
   if (update != suspend) {
@@ -72,7 +72,7 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
                                                .steps = std::make_shared<std::vector<bots::journal_step>>(),
                                                .first_number = request.number,
                                                .has_journal = true});
-  if (auto excess = bots::judge_journal_size(next.size_bytes += size_of(step), result.journal->resumable))
+  if (auto excess = bots::validate_journal_size(next.size_bytes += size_of(step), result.journal->resumable))
     return excess;
   const auto* came = std::get_if<bots::actor_mail>(&cause.what);
   if (came != nullptr && !came->answers())

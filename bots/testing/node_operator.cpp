@@ -1,4 +1,4 @@
-// What an operator does in the world of tests: retries, drops, moves and erasures.
+// Operator actions in the test environment: retries, drops, moves and erasures.
 #include "node.hpp"
 
 #include <algorithm>

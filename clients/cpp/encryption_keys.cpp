@@ -24,20 +24,20 @@ std::map<cluster_id, key_files> key_files_by_cluster(const own_identity& who) {
   return out;
 }
 
-key_files reading_key_files(const own_identity& who, const cluster_id& cluster) {
+key_files encryption_key_files(const own_identity& who, const cluster_id& cluster) {
   return key_files_by_cluster(who)[cluster];
 }
 
 /// The new key sorts after all `existing` ones, even if a clock was set back.
-result<reading_key> make_reading_key(const own_identity& who, const cluster_id& cluster, const key_files& existing,
-                                     std::uint64_t now) {
+result<encryption_key> make_encryption_key(const own_identity& who, const cluster_id& cluster,
+                                           const key_files& existing, std::uint64_t now) {
   const auto made = std::max(now, existing.empty() ? 1 : existing.rbegin()->first + 1);
-  secret_bytes secret{reading_key::size};
+  secret_bytes secret{encryption_key::size};
   system_random().fill(secret.span());
   std::error_code told_below;
   std::filesystem::create_directory(who.directory / "reading", told_below);
   return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(made)), secret.view())
-      .map([&] { return reading_secret{std::move(secret)}.key; });
+      .map([&] { return encryption_secret{std::move(secret)}.key; });
 }
 
 std::uint64_t cluster_time_or_local(const readers_found& found) {
@@ -67,17 +67,17 @@ void note_key_end(const std::filesystem::path& key, key_end now) {
 }
 
 /// The newest one, unless it is old, or older than what the cluster shows: then this home was restored from a backup.
-result<reading_key> current_reading_key(const own_identity& who, const cluster_id& cluster,
-                                        const reader_record& standing, std::uint64_t now) {
-  const auto files = reading_key_files(who, cluster);
-  const auto keys = load_reading_keys(who, cluster);
+result<encryption_key> current_encryption_key(const own_identity& who, const cluster_id& cluster,
+                                              const reader_record& standing, std::uint64_t now) {
+  const auto files = encryption_key_files(who, cluster);
+  const auto keys = load_encryption_keys(who, cluster);
   if (!keys)
     return tl::make_unexpected(keys.error());
   const auto made = files.empty() ? 0 : files.rbegin()->first;
-  if (!keys->empty() && now < made + reading_key_life_ms &&
+  if (!keys->empty() && now < made + encryption_key_lifetime_ms &&
       (keys->back().key == standing.key || made > value(standing.time)))
     return keys->back().key;
-  return make_reading_key(who, cluster, files, now);
+  return make_encryption_key(who, cluster, files, now);
 }
 
 } // namespace
@@ -94,10 +94,10 @@ status note_how_it_reads(const own_identity& who, reads_with how) {
              : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
 }
 
-status announce_reading_key(const home& where, const own_identity& who, client& node) {
+status announce_encryption_key(const home& where, const own_identity& who, client& node) {
   const auto& cluster = node.node().cluster;
   const bool reads = how_it_reads(who) <= reads_with::signet;
-  if (!reads && reading_key_files(who, cluster).empty())
+  if (!reads && encryption_key_files(who, cluster).empty())
     return {};
   // Without the lock, each connection of the identity would replace a key that is due.
   const auto held = home::lock_briefly(who.directory);
@@ -108,10 +108,10 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
   const wall_ms now{cluster_time_or_local(*found)};
-  const auto key = reads ? current_reading_key(who, cluster, record, value(now)) : reading_key{};
+  const auto key = reads ? current_encryption_key(who, cluster, record, value(now)) : encryption_key{};
   if (!key)
     return tl::make_unexpected(key.error());
-  const auto files = reading_key_files(who, cluster);
+  const auto files = encryption_key_files(who, cluster);
   // Senders infer the age of the key from this time, so announcing the key again must not renew it.
   const auto time = reads && !files.empty() ? std::min(wall_ms{files.rbegin()->first}, now) : now;
   // Senders may remember an announcement that both this home and the cluster have lost.
@@ -128,34 +128,36 @@ status announce_reading_key(const home& where, const own_identity& who, client& 
   return {};
 }
 
-bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn) {
-  const auto done = announce_reading_key(where, who, node);
+bool try_announce_encryption_key(const home& where, const own_identity& who, client& node,
+                                 const warning_handler& warn) {
+  const auto done = announce_encryption_key(where, who, node);
   if (!done)
     warn("the encryption key of " + who.name +
          " is not announced; the next connection tries again: " + render(done.error()));
   return done.has_value();
 }
 
-status replace_reading_keys(const home& where, const own_identity& who, client& node) {
+status replace_encryption_keys(const home& where, const own_identity& who, client& node) {
   const auto found = find_readers(where, node, who.who());
   if (!found)
     return tl::make_unexpected(found.error());
   for (const auto& [cluster, files] : key_files_by_cluster(who))
-    if (const auto made = make_reading_key(who, cluster, files, cluster_time_or_local(*found)); !made)
+    if (const auto made = make_encryption_key(who, cluster, files, cluster_time_or_local(*found)); !made)
       return tl::make_unexpected(made.error());
   return {};
 }
 
-void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
-  for (const auto& [made, file] : reading_key_files(who, node.node().cluster)) {
+void delete_old_encryption_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to) {
+  for (const auto& [made, file] : encryption_key_files(who, node.node().cluster)) {
     const auto ended = read_key_end(file);
-    if (!ended || value(local_time()) < ended->local_ms + reading_key_grace_ms)
+    if (!ended || value(local_time()) < ended->local_ms + encryption_key_grace_ms)
       continue;
     const auto found = find_readers(where, node, who.who());
     if (!found || found->cluster_time_ms == 0 || found->inbox_end > std::max(read_up_to, found->acknowledged))
       return;
     // A restore can announce a key again that was replaced early, and senders trust it for its usual lifetime.
-    if (found->cluster_time_ms < std::max(ended->cluster_ms, made + reading_key_life_ms) + reading_key_grace_ms)
+    if (found->cluster_time_ms <
+        std::max(ended->cluster_ms, made + encryption_key_lifetime_ms) + encryption_key_grace_ms)
       continue;
     std::error_code next_time;
     if (std::filesystem::remove(file, next_time))
@@ -163,15 +165,15 @@ void delete_old_reading_keys(const home& where, const own_identity& who, client&
   }
 }
 
-result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster) {
+result<std::vector<encryption_secret>> load_encryption_keys(const own_identity& who, const cluster_id& cluster) {
   std::error_code problem;
   if (const std::filesystem::directory_iterator listing{who.directory / "reading", problem};
       problem && problem != std::errc::no_such_file_or_directory)
     return fail_with_errno("cannot list " + (who.directory / "reading").string(), problem.value());
-  std::vector<reading_secret> out;
-  for (const auto& [made, file] : reading_key_files(who, cluster)) {
-    auto secret = read_secret_file(file, reading_key::size);
-    if (!secret || secret->view().size() != reading_key::size)
+  std::vector<encryption_secret> out;
+  for (const auto& [made, file] : encryption_key_files(who, cluster)) {
+    auto secret = read_secret_file(file, encryption_key::size);
+    if (!secret || secret->view().size() != encryption_key::size)
       return secret ? fail(ec::corrupt, file.string()) : tl::make_unexpected(secret.error());
     out.emplace_back(std::move(*secret));
   }

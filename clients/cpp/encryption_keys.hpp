@@ -16,14 +16,14 @@ reads_with how_it_reads(const own_identity& who);
 status note_how_it_reads(const own_identity& who, reads_with how);
 
 /// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none.
-status announce_reading_key(const home& where, const own_identity& who, client& node);
+status announce_encryption_key(const home& where, const own_identity& who, client& node);
 /// The same for callers that continue without it: a failure is a warning.
-bool try_announce_reading_key(const home& where, const own_identity& who, client& node, const warning_handler& warn);
+bool try_announce_encryption_key(const home& where, const own_identity& who, client& node, const warning_handler& warn);
 /// Makes a new key for each cluster that has one. The next announcement there names it.
-status replace_reading_keys(const home& where, const own_identity& who, client& node);
+status replace_encryption_keys(const home& where, const own_identity& who, client& node);
 /// Deletes keys whose lifetime and use both ended a week ago, if the inbox ends at `read_up_to`.
-void delete_old_reading_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
+void delete_old_encryption_keys(const home& where, const own_identity& who, client& node, inbox_position read_up_to);
 /// Oldest first.
-result<std::vector<reading_secret>> load_reading_keys(const own_identity& who, const cluster_id& cluster);
+result<std::vector<encryption_secret>> load_encryption_keys(const own_identity& who, const cluster_id& cluster);
 
 } // namespace signet::client_core

@@ -18,7 +18,7 @@ bool renew_announcement(const home& where, const own_identity& who, const client
     return true;
   const auto node = client::connect(where, who, options);
   if (node) {
-    try_announce_reading_key(where, who, **node, warn);
+    try_announce_encryption_key(where, who, **node, warn);
     (*node)->leave();
   }
   return node.has_value();
@@ -61,7 +61,7 @@ result<key_rotation> rotate_identity(const home& where, const own_identity& old,
   // The login uses the old key, because the cluster does not know the new one yet.
   const auto node = client::connect(where, old, options);
   // The encryption keys are replaced first, so that the new signing key never announces one that may have leaked.
-  const auto replaced = node.and_then([&](const auto& each) { return replace_reading_keys(where, old, *each); });
+  const auto replaced = node.and_then([&](const auto& each) { return replace_encryption_keys(where, old, *each); });
   auto rotated = replaced.and_then([&] { return where.rotate(old); });
   if (!rotated)
     return tl::make_unexpected(rotated.error());

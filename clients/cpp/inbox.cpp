@@ -210,7 +210,7 @@ void inbox::advance_cursor() {
   if (!health_)
     return;
   cursor_ = target;
-  delete_old_reading_keys(where_, who_, *connection_.current(), cursor_);
+  delete_old_encryption_keys(where_, who_, *connection_.current(), cursor_);
 }
 
 } // namespace signet::client_core

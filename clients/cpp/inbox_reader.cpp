@@ -82,7 +82,7 @@ status inbox_reader::acknowledge_up_to(inbox_position position) {
 
 void inbox_reader::announce_key() {
   if (how_.announces_key)
-    try_announce_reading_key(where_, who_, node_, how_.warn);
+    try_announce_encryption_key(where_, who_, node_, how_.warn);
   next_maintenance_ = in(std::chrono::hours(1));
 }
 
@@ -91,7 +91,7 @@ void inbox_reader::maintain_keys(inbox_position read_up_to) {
     return;
   announce_key();
   if (value(how_.from) == 0)
-    delete_old_reading_keys(where_, who_, node_, read_up_to);
+    delete_old_encryption_keys(where_, who_, node_, read_up_to);
 }
 
 } // namespace signet::client_core

@@ -8,16 +8,16 @@ namespace {
 std::optional<opened_box> open_own_box(const lane_file::pending& message, const own_lane& of) {
   const auto header = read_header(message.body);
   const auto object = read_object(message.body);
-  const auto keys = load_reading_keys(of.between.who, of.cluster);
+  const auto keys = load_encryption_keys(of.between.who, of.cluster);
   if (!header || !object || !keys || object->type != private_type)
     return std::nullopt;
   auto box = open_box(object->body, *header, of.between.key->public_half(), *keys);
   return box ? std::optional{std::move(*box)} : std::nullopt;
 }
 
-bool is_encrypted_to(const box_key& key, std::span<const reading_key> readers) {
+bool is_encrypted_to(const box_key& key, std::span<const encryption_key> readers) {
   constexpr std::size_t slots_at = 2, slot_bytes = 84, name_bytes = 4;
-  const auto has_slot = [&](const reading_key& reader) {
+  const auto has_slot = [&](const encryption_key& reader) {
     for (auto at = slots_at; at + slot_bytes <= key.head.size(); at += slot_bytes)
       if (std::ranges::equal(bytes_view{key.head}.subspan(at, name_bytes), reader.view().first(name_bytes)))
         return true;
@@ -35,9 +35,9 @@ std::size_t body_bytes_of(std::span<const lane_file::pending> messages) {
 
 } // namespace
 
-result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
-                                                      const warning_handler& warn) {
-  const std::vector<reading_key> none;
+result<std::vector<encryption_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
+                                                         const warning_handler& warn) {
+  const std::vector<encryption_key> none;
   // A message that a node has once accepted may have been read, so it keeps its bytes.
   const auto was_accepted = [](const lane_file::pending& each) { return value(each.index) != 0; };
   if (std::ranges::none_of(lane.waiting, is_private) || std::ranges::any_of(lane.waiting, was_accepted))

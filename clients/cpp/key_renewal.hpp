@@ -9,8 +9,8 @@
 namespace signet::client_core {
 
 /// The present readers, if a waiting message is encrypted to others and can be encrypted again. Otherwise empty.
-result<std::vector<reading_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
-                                                      const warning_handler& warn);
+result<std::vector<encryption_key>> find_changed_readers(const lane_file& lane, const own_lane& of, client& node,
+                                                         const warning_handler& warn);
 
 /// Whether a waiting message is the first refused one, encrypted again.
 bool is_renewed(const lane_file& lane, const own_lane& of);

@@ -41,7 +41,7 @@ status lane_delivery::load() {
   return place_.load().map([&](lane_file loaded) { lane_ = std::move(loaded); });
 }
 
-status lane_delivery::append(std::span<const unsigned_message> messages, std::span<const reading_key> readers,
+status lane_delivery::append(std::span<const unsigned_message> messages, std::span<const encryption_key> readers,
                              std::optional<wall_ms> cluster_time) {
   auto stored =
       append_to_lane(lane_, place_, messages, readers, cluster_time).and_then([&] { return place_.save(lane_); });
@@ -268,7 +268,8 @@ status lane_delivery::continue_after(const lane_tail& end) {
   return sign_or_undo(before.waiting);
 }
 
-status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages, std::span<const reading_key> readers) {
+status lane_delivery::sign_or_undo(std::span<const lane_file::pending> messages,
+                                   std::span<const encryption_key> readers) {
   auto done = sign_again(lane_, place_, messages, readers).and_then([&] { return place_.save(lane_); });
   if (!done)
     lane_ = place_.load().value_or(lane_);

@@ -63,7 +63,7 @@ public:
   /// Reads what earlier calls and processes have left. It must precede append() and deliver().
   status load();
   /// Signs these messages and stores them durably. After a failure, call load() again.
-  status append(std::span<const unsigned_message> messages, std::span<const reading_key> readers,
+  status append(std::span<const unsigned_message> messages, std::span<const encryption_key> readers,
                 std::optional<wall_ms> cluster_time);
   /// For a caller that has published the first waiting messages itself: the node has accepted these.
   status take_published(std::span<const receipt::line> lines);
@@ -107,7 +107,7 @@ private:
   result<bool> repair_lane(client& node, const outcome& said);
   stop refuse_first(const receipt::line& line);
   /// Signs these messages as the next ones and saves the lane. If that fails, the lane is as it was last saved.
-  status sign_or_undo(std::span<const lane_file::pending> messages, std::span<const reading_key> readers = {});
+  status sign_or_undo(std::span<const lane_file::pending> messages, std::span<const encryption_key> readers = {});
   /// Encrypts the waiting messages for their present readers. Those that the node already has are taken first.
   status renew_keys(client& node);
   /// Takes the waiting messages that a lane with this end holds. Whether there were any.

@@ -29,7 +29,7 @@ status check_contents(const message_draft& draft, const lane_tail& tail) {
 }
 
 /// In the clear if there are no readers. If `key` is empty, it receives the new key.
-result<built_message> make_for(std::span<const reading_key> readers, const message_draft& draft,
+result<built_message> make_for(std::span<const encryption_key> readers, const message_draft& draft,
                                const public_key& signer, lane_tail& tail, std::optional<box_key>& key) {
   if (readers.empty())
     return make_message(draft, tail);
@@ -65,7 +65,7 @@ void unsigned_message::attach(attachment_metadata uploaded) {
 }
 
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
-                      std::span<const reading_key> readers, std::optional<wall_ms> cluster_time) {
+                      std::span<const encryption_key> readers, std::optional<wall_ms> cluster_time) {
   message_draft draft;
   draft.cluster = of.cluster;
   draft.author = of.between.who.who();
@@ -89,7 +89,7 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
 }
 
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
-                  std::span<const reading_key> readers) {
+                  std::span<const encryption_key> readers) {
   const auto& signer = of.between.key->public_half();
   for (const auto& each : messages) {
     if (is_unsent(of.between.who, each.link))
@@ -112,9 +112,9 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
                         header->expires,
                         header->file};
     if (object->type == private_type) {
-      const auto keys = load_reading_keys(of.between.who, header->cluster);
+      const auto keys = load_encryption_keys(of.between.who, header->cluster);
       const auto box =
-          open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const reading_secret>{});
+          open_box(object->body, *header, signer, keys ? std::span{*keys} : std::span<const encryption_secret>{});
       if (!box)
         return fail(
             ec::corrupt,

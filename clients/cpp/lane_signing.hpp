@@ -23,7 +23,7 @@ public:
   virtual status save(const lane_file& lane) = 0;
   /// The private messages of append_to_lane() share `shared_key`, which saves its public-key operations. A key must
   /// never encrypt two contents for one place in the lane, so a message that is signed again gets a new key for these.
-  virtual std::span<const reading_key> present_readers() const = 0;
+  virtual std::span<const encryption_key> present_readers() const = 0;
   /// The owner resets it when the readers change, and whenever a number of the lane may be used again.
   std::optional<box_key> shared_key;
 };
@@ -61,11 +61,11 @@ struct unsigned_message {
 /// a crash, or when the outcome is not known, the identical bytes are sent again, never another message under the same
 /// number. They carry `cluster_time` if that is known, and their TTL counts from it.
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
-                      std::span<const reading_key> readers = {}, std::optional<wall_ms> cluster_time = std::nullopt);
+                      std::span<const encryption_key> readers = {}, std::optional<wall_ms> cluster_time = std::nullopt);
 /// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
 /// left out. With `readers`, the private ones get a new key for these.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
-                  std::span<const reading_key> readers = {});
+                  std::span<const encryption_key> readers = {});
 bool is_private(const lane_file::pending& message);
 /// What a message takes in a batch, and how much of that fits into a packet of this size.
 inline std::size_t batched_size(const lane_file::pending& message) { return message.body.size() + 16; }

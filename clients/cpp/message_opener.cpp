@@ -7,7 +7,7 @@ namespace signet::client_core {
 status message_opener::load_keys(const message_header& of) {
   for (const auto& name : where_.names())
     if (const auto own = where_.load(name); own && own->who() == of.recipient)
-      return load_reading_keys(*own, of.cluster).map([&](std::vector<reading_secret> keys) {
+      return load_encryption_keys(*own, of.cluster).map([&](std::vector<encryption_secret> keys) {
         keys_ = std::move(keys);
       });
   return {};

@@ -37,7 +37,7 @@ private:
   status load_keys(const message_header& of);
 
   const home& where_;
-  std::vector<reading_secret> keys_;
+  std::vector<encryption_secret> keys_;
 };
 
 } // namespace signet::client_core

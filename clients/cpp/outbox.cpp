@@ -62,7 +62,7 @@ status outbox::run(const std::function<status(client&)>& work) {
     if (prepared_generation_ != connection_.generation()) {
       if (auto subscribed = node.subscribe({receipts_topic}); !subscribed)
         return subscribed;
-      if (auto announced = privacy_ == "off" ? status{} : announce_reading_key(where_, who_, node); !announced)
+      if (auto announced = privacy_ == "off" ? status{} : announce_encryption_key(where_, who_, node); !announced)
         return announced;
       prepared_generation_ = connection_.generation();
       bots_ = {};
@@ -81,8 +81,8 @@ result<correspondence> outbox::correspondence_with(const permalink& recipient) c
   });
 }
 
-result<std::vector<reading_key>> outbox::find_keys(const permalink& recipient) {
-  result<std::vector<reading_key>> keys;
+result<std::vector<encryption_key>> outbox::find_keys(const permalink& recipient) {
+  result<std::vector<encryption_key>> keys;
   const auto asked = run([&](client& node) {
     keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_, &bots_);
     return keys || keys.error().code == ec::not_private ? status{} : tl::make_unexpected(keys.error());
@@ -115,7 +115,7 @@ result<std::vector<clients::receipt>> outbox::send(const std::string& to, std::s
 
 result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspondence& between,
                                                                 std::span<const unsigned_message> messages,
-                                                                std::span<const reading_key> readers) {
+                                                                std::span<const encryption_key> readers) {
   std::optional<wall_ms> cluster_time;
   const auto find_time = [&](client& node) {
     return node.cluster_time().map([&](wall_ms found) { cluster_time = found; });

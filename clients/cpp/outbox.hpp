@@ -27,10 +27,10 @@ private:
   /// Runs `work` on a connection that is ready to send.
   status run(const std::function<status(client&)>& work);
   result<correspondence> correspondence_with(const permalink& recipient) const;
-  result<std::vector<reading_key>> find_keys(const permalink& recipient);
+  result<std::vector<encryption_key>> find_keys(const permalink& recipient);
   result<std::vector<clients::receipt>> store_and_deliver(const correspondence& between,
                                                           std::span<const unsigned_message> messages,
-                                                          std::span<const reading_key> readers);
+                                                          std::span<const encryption_key> readers);
   /// Why the lane has stopped; empty if nothing waits any more. An error means that no node could be used.
   result<std::string> deliver(lane_delivery& lane, const permalink& recipient);
   /// No later attempt can succeed under this key, and a key rotation would discard what waits. So the application gets

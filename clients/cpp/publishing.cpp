@@ -3,8 +3,7 @@
 namespace signet::client_core {
 namespace {
 
-/// How many versions of our identity stand at the node. Its chain must hold, and be the beginning of ours or go on from
-/// it.
+/// How many versions of our identity the node has. Its chain must be valid, and a prefix or an extension of ours.
 result<std::size_t> count_published(const client::identity_answer& answer, const own_identity& who) {
   if (answer.versions.empty())
     return 0;

@@ -138,10 +138,10 @@ result<readers_found> known_bots::find(const home& where, client& node, const pe
   return out;
 }
 
-result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
-                                                const permalink& recipient, const std::string& privacy,
-                                                const warning_handler& warn, known_bots* bots) {
-  std::vector<reading_key> out;
+result<std::vector<encryption_key>> choose_readers(const home& where, client& node, const permalink& author,
+                                                   const permalink& recipient, const std::string& privacy,
+                                                   const warning_handler& warn, known_bots* bots) {
+  std::vector<encryption_key> out;
   if (privacy == "off")
     return out;
   const auto add_keys = [&](const readers_found& of) {

@@ -1,5 +1,5 @@
 #pragma once
-// To which keys a private message is sealed (docs/privacy.md).
+// To which keys a private message is sealed (docs/security/privacy.md).
 //
 //   HOME/contacts/PERMALINK/readers-CLUSTER   1 if all devices could read once, else 0 ‖ the newest record that was
 //                                             seen of each device
@@ -42,8 +42,8 @@ private:
 /// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
 /// `privacy`: required, preferred or off. not_private: it cannot be private, and must be; or all devices of the
 /// recipient may have deleted their announced keys. Waits a few seconds for a recipient who is rotating their keys.
-result<std::vector<reading_key>> choose_readers(const home& where, client& node, const permalink& author,
-                                                const permalink& recipient, const std::string& privacy,
-                                                const warning_handler& warn, known_bots* bots = nullptr);
+result<std::vector<encryption_key>> choose_readers(const home& where, client& node, const permalink& author,
+                                                   const permalink& recipient, const std::string& privacy,
+                                                   const warning_handler& warn, known_bots* bots = nullptr);
 
 } // namespace signet::client_core

@@ -1,17 +1,16 @@
 #include "gateway/accounts/key_backup.hpp"
 
+#include "gateway/accounts/backup_series.hpp"
 #include "gateway/accounts/bulk_files.hpp"
 #include "messages/envelope/saved_text.hpp"
-#include "messages/envelope/secret_file.hpp"
-
-#include <charconv>
+#include "storage/backup/encrypted_document.hpp"
 
 namespace signet::gateway {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view backup_heading = "signet-gateway-backup-v1\n", any_heading = "signet-gateway-backup-v";
+constexpr std::string_view backup_kind = "signet-gateway-backup";
 constexpr std::size_t backup_bytes_max = std::size_t{1} << 30;
 
 struct backup_contents {
@@ -89,26 +88,14 @@ void prepare_accounts(const gateway_home& into, backup_contents& backup, restore
   }
 }
 
-result<backup_contents> open_backup(const fs::path& file, const operator_key& with) {
-  const auto raw = client_core::read_file(file, backup_bytes_max);
-  if (!raw)
-    return tl::make_unexpected(raw.error());
-  const auto text = as_text(*raw);
-  const auto version = text.starts_with(any_heading) ? text.substr(any_heading.size()) : "";
-  if (unsigned number = 0;
-      std::from_chars(version.data(), version.data() + version.size(), number).ec == std::errc{} && number > 1)
-    return fail(ec::wrong_format, file.string() + " was written by a newer release; restore it with that release");
-  const auto lock_end =
-      text.starts_with(backup_heading) ? text.find('\n', backup_heading.size()) : std::string_view::npos;
-  if (lock_end == std::string_view::npos)
-    return fail(ec::configuration, file.string() + " was not written by signet gateway backup, or was changed since");
-  const auto key = with.unlock(text.substr(backup_heading.size(), lock_end - backup_heading.size()));
-  if (!key)
-    return tl::make_unexpected(key.error());
-  const auto plain = key->decrypt(as_bytes(backup_heading), as_bytes(text.substr(lock_end + 1)));
-  if (!plain)
-    return fail(ec::corrupt, file.string() + " is damaged or truncated; use another copy");
-  return read_json_text<backup_contents>(as_text(plain->view()));
+result<backup_contents> open_backup(const std::string& source, const operator_key& with) {
+  const auto raw =
+      storage::is_backup_target(source) ? read_newest_backup(source) : client_core::read_file(source, backup_bytes_max);
+  const auto plain = raw.and_then(
+      [&](const bytes& document) { return storage::decrypt_document(backup_kind, document, with, source); });
+  if (!plain && plain.error().code == ec::malformed)
+    return fail(ec::configuration, source + " was not written by signet gateway backup, or was changed since");
+  return plain.map([](const secret_bytes& text) { return read_json_text<backup_contents>(as_text(text.view())); });
 }
 
 status check_restorable(const gateway_home& into, const backup_contents& backup) {
@@ -126,12 +113,11 @@ status check_restorable(const gateway_home& into, const backup_contents& backup)
 
 } // namespace
 
-result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with, const fs::path& file) {
-  const auto names = from.account_names();
+result<gathered_accounts> gather_accounts(const gateway_home& from) {
+  const auto held = from.lock_accounts();
+  const auto names = held.and_then([&](const auto&) { return from.account_names(); });
   if (!names)
     return tl::make_unexpected(names.error());
-  if (names->empty())
-    return fail(ec::not_found, "there are no accounts in " + from.directory().string() + "; check --home");
   backup_contents backup;
   for (const auto& name : *names) {
     const auto added =
@@ -149,18 +135,16 @@ result<std::size_t> write_key_backup(const gateway_home& from, const operator_ke
           add_directory(backup, from, from.removals()).and_then([&] { return add_names(backup, from.owner()); });
       !added)
     return tl::make_unexpected(added.error());
-  const auto key = data_key::generate(system_random());
-  return with.lock(key, system_random())
-      .and_then([&](const std::string& lock) {
-        auto out = to_bytes(as_bytes(std::string{backup_heading} + lock + "\n"));
-        append(out, key.encrypt(as_bytes(backup_heading), as_bytes(to_json_text(backup)), system_random()));
-        return write_secret_file(fs::absolute(file), out);
-      })
-      .map([&] { return names->size(); });
+  return gathered_accounts{to_json_text(backup), names->size()};
 }
 
-result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with, const fs::path& file) {
-  auto backup = open_backup(file, with);
+result<bytes> encrypt_accounts(const gathered_accounts& accounts, const operator_key& with) {
+  return storage::encrypt_document(backup_kind, as_bytes(accounts.text), with);
+}
+
+result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with,
+                                           const std::string& source) {
+  auto backup = open_backup(source, with);
   if (const auto checked = backup.and_then([&](const auto& each) { return check_restorable(into, each); }); !checked)
     return tl::make_unexpected(checked.error());
   restore_outcome outcome;

@@ -17,12 +17,18 @@ struct restore_outcome {
       shadowed{}; ///< The permalinks of the restored accounts whose names mean somebody else here.
 };
 
-/// Returns the number of accounts. already_exists: `file` is not replaced.
-result<std::size_t> write_key_backup(const gateway_home& from, const operator_key& with,
-                                     const std::filesystem::path& file);
+struct gathered_accounts {
+  std::string text; ///< It contains secret keys.
+  std::size_t count = 0;
+};
+
+/// It locks the accounts meanwhile.
+result<gathered_accounts> gather_accounts(const gateway_home& from);
+result<bytes> encrypt_accounts(const gathered_accounts& accounts, const operator_key& with);
+/// `source` is a file, or a directory or bucket, whose newest backup is taken.
 /// It replaces no file, so it can be repeated after an interruption.
 /// already_exists: the home has another identity under one of the names, and nothing was written.
 result<restore_outcome> restore_key_backup(const gateway_home& into, const operator_key& with,
-                                           const std::filesystem::path& file);
+                                           const std::string& source);
 
 } // namespace signet::gateway

@@ -1,5 +1,5 @@
 #pragma once
-// The settings of one account, as they stand in its file, and in the checked form that the gateway uses.
+// The settings of one account, as stored in its file and in the validated form that the gateway uses.
 
 #include "messages/ids.hpp"
 #include "messages/util/json_struct.hpp"

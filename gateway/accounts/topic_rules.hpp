@@ -1,5 +1,5 @@
 #pragma once
-// How MQTT topics correspond to recipients, senders and message types (docs/gateway.md). There is no I/O here.
+// How MQTT topics correspond to recipients, senders and message types (docs/clients/gateway.md). There is no I/O here.
 
 #include "gateway/accounts/settings.hpp"
 

@@ -34,7 +34,7 @@ result<bool> spooled_transfer::is_private_to(const permalink& recipient, const s
   bool is_private = false;
   const auto asked = connection_->nodes.run([&](client_core::client& node) {
     return choose_readers(connection_->where, node, connection_->who.who(), recipient, privacy, connection_->warn)
-        .map([&](const std::vector<reading_key>& readers) { is_private = !readers.empty(); });
+        .map([&](const std::vector<encryption_key>& readers) { is_private = !readers.empty(); });
   });
   connection_->nodes.close();
   return asked.map([&] { return is_private; });

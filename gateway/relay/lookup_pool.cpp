@@ -4,7 +4,8 @@
 
 namespace signet::gateway {
 
-result<std::unique_ptr<account_connection>> lookup_pool::acquire(const account_id& account) {
+result<std::unique_ptr<account_connection>> lookup_pool::acquire(const account_id& account,
+                                                                 client_core::deadline fresh_at) {
   constexpr std::size_t connections_max = 4;
   const auto until = client_core::in(std::chrono::seconds{10});
   for (; client_core::in({}) < until && !client_core::runtime::current().is_interrupted();
@@ -13,11 +14,18 @@ result<std::unique_ptr<account_connection>> lookup_pool::acquire(const account_i
     auto& own = by_account_[account];
     if (own.in_use == connections_max)
       continue;
+    auto chosen = std::ranges::find_if(own.idle, [&](const auto& each) { return each->created >= fresh_at; });
+    if (chosen == own.idle.end() && fresh_at != client_core::deadline{}) {
+      if (client_core::in({}) < next_refresh_)
+        continue;
+      next_refresh_ = client_core::in(std::chrono::seconds{1});
+      chosen = own.idle.begin();
+    }
     ++own.in_use;
     if (own.idle.empty())
       return nullptr;
-    auto out = std::move(own.idle.front());
-    own.idle.erase(own.idle.begin());
+    auto out = std::move(*chosen);
+    own.idle.erase(chosen);
     return out;
   }
   return fail(ec::overloaded, "the account has too many queries in progress; try again later");
@@ -32,13 +40,14 @@ void lookup_pool::release(const account_id& account, std::unique_ptr<account_con
     own.idle.push_back(std::move(connection));
 }
 
-status lookup_pool::run(const account_config& account, const std::function<status(client_core::client&)>& work) {
-  auto connection = acquire(account.id);
+status lookup_pool::run(const account_config& account, const std::function<status(client_core::client&)>& work,
+                        client_core::deadline fresh_at) {
+  auto connection = acquire(account.id, fresh_at);
   if (!connection)
     return tl::make_unexpected(connection.error());
   std::unique_ptr<account_connection> reusable;
   const std::shared_ptr<void> at_exit{nullptr, [&](void*) { release(account.id, std::move(reusable)); }};
-  if (!*connection)
+  if (!*connection || (*connection)->created < fresh_at)
     connection = account_connection::open(access_, account.name);
   auto done = connection.and_then([&](const auto& opened) { return opened->nodes.run(work); });
   // After a failure, it starts with the next node. After a denial, the identity may have new keys.
@@ -47,12 +56,14 @@ status lookup_pool::run(const account_config& account, const std::function<statu
   return done;
 }
 
-status lookup_pool::ask_about_actor(const account_config& account, const nlohmann::json& request) {
+status lookup_pool::ask_about_actor(const account_config& account, const nlohmann::json& request,
+                                    client_core::deadline fresh_at) {
   status answer;
-  const auto asked = run(account, [&](client_core::client& node) {
+  const auto ask = [&](client_core::client& node) {
     answer = node.ask_json("actor", request).map([](const auto&) {});
     return is_answer_of_node(answer) ? status{} : answer;
-  });
+  };
+  const auto asked = run(account, ask, fresh_at);
   if (!answer && answer.error().code == ec::wrong_format)
     return fail(ec::wrong_format, "requests to actors need release 0.4.0 on every node; finish the upgrade");
   return asked ? answer : asked;
@@ -68,13 +79,14 @@ status lookup_pool::check_open(const account_config& account, const permalink& b
   });
 }
 
-/// A service may use the callback before a follower has applied the turn that made it.
+/// A service may use the callback before a follower has applied the turn that made it, and does not repeat a refused
+/// request. So only a node that has caught up may refuse.
 status lookup_pool::check_callback(const account_config& account, const permalink& bot, const std::string& token) {
-  constexpr int attempts_max = 3;
-  for (int attempt = 1;; ++attempt, client_core::pause_for(std::chrono::milliseconds{400}))
-    if (auto open = ask_about_actor(account, {{"bot", bot.hex()}, {"callback", token}});
-        open || open.error().code != ec::not_found || attempt == attempts_max)
-      return open;
+  const auto arrived = client_core::in({});
+  const nlohmann::json request{{"bot", bot.hex()}, {"callback", token}};
+  if (auto open = ask_about_actor(account, request); open || open.error().code != ec::not_found)
+    return open;
+  return ask_about_actor(account, request, arrived);
 }
 
 void lookup_pool::close_idle() {

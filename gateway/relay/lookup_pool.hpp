@@ -21,7 +21,9 @@ public:
   explicit lookup_pool(const node_access& access) : access_{access} {}
 
   /// Blocks, also while all connections of the account are in use. An error of `work` closes the connection.
-  status run(const account_config& account, const std::function<status(client_core::client&)>& work);
+  /// `work` sees everything that the cluster had committed at `fresh_at`, which may take a new login.
+  status run(const account_config& account, const std::function<status(client_core::client&)>& work,
+             client_core::deadline fresh_at = {});
   /// Whether the bot takes this type or query for that kind. A yes is remembered for a second. not_found: it does not.
   status check_open(const account_config& account, const permalink& bot, const std::string& kind,
                     const std::string& name);
@@ -36,15 +38,18 @@ private:
     std::size_t in_use = 0;
     client_core::deadline last_used{};
   };
-  /// Null: the caller opens one.
-  result<std::unique_ptr<account_connection>> acquire(const account_id& account);
+  /// If the result is null or older than `fresh_at`, the caller opens a connection.
+  result<std::unique_ptr<account_connection>> acquire(const account_id& account, client_core::deadline fresh_at);
   void release(const account_id& account, std::unique_ptr<account_connection> connection);
-  status ask_about_actor(const account_config& account, const nlohmann::json& request);
+  status ask_about_actor(const account_config& account, const nlohmann::json& request,
+                         client_core::deadline fresh_at = {});
 
   const node_access& access_;
   std::mutex mutex_;
   std::map<account_id, connections> by_account_;
   std::set<std::tuple<permalink, std::string, std::string>> open_;
+  /// Anyone can post to an invalid callback URL, and all accounts share the nodes' limit on logins from one address.
+  client_core::deadline next_refresh_{};
 };
 
 } // namespace signet::gateway

@@ -43,7 +43,7 @@ result<std::unique_ptr<account_connection>> account_connection::open(const node_
 
 void account_connection::announce_key(const account_config& account, client_core::client& node) const {
   if (account.settings.privacy != "off")
-    client_core::try_announce_reading_key(where, who, node, warn);
+    client_core::try_announce_encryption_key(where, who, node, warn);
 }
 
 std::string readmission_advice(const permalink& account) {

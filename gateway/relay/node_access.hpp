@@ -29,6 +29,7 @@ struct account_connection {
   client_core::warning_handler warn;
   client_core::failover_connection nodes;
   const std::size_t node_count;
+  const client_core::deadline created = client_core::in({}); ///< before its first login
 };
 
 /// The next step for an existing account that the cluster does not admit, because it is newer than a restored backup.

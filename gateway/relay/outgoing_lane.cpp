@@ -72,7 +72,7 @@ status outgoing_lane::find_readers(client& node, const std::string& privacy) {
   const bool is_decided = found || found.error().code == ec::not_private;
   cannot_encrypt_ = found ? std::nullopt
                           : std::optional{error{is_decided ? ec::not_private : ec::unavailable, render(found.error())}};
-  stored_.readers = found.value_or(std::vector<reading_key>{});
+  stored_.readers = found.value_or(std::vector<encryption_key>{});
   stored_.shared_key.reset();
   readers_for_ = is_decided ? privacy : "";
   return {};

@@ -121,7 +121,7 @@ status message_sender::prepare(const account_config& account, client& node) {
   if (account.settings.privacy == "off")
     return {};
   if (client_core::in({}) >= next_announcement_) {
-    if (auto announced = announce_reading_key(connection_->where, connection_->who, node); !announced)
+    if (auto announced = announce_encryption_key(connection_->where, connection_->who, node); !announced)
       return announced;
     next_announcement_ = client_core::in(std::chrono::hours{1});
   }

@@ -18,7 +18,7 @@ public:
     waiting_in_ != nullptr ? waiting_in_->wake(wait_number_) : has_item_.notify_one();
   }
 
-  /// Nothing: the time has passed, or `goes_on`, which is asked at least once a second, has said no.
+  /// Returns nullopt at the deadline, or when `goes_on` returns false. It is polled at least once a second.
   std::optional<T> take(deadline until, const std::function<bool()>& goes_on) {
     using namespace std::chrono_literals;
     std::unique_lock lock{mutex_};

@@ -15,11 +15,11 @@ struct metrics {
   metric login_failures{0}, webhook_failures{0}, account_restarts{0};
   metric messages_set_aside{0}, sessions_overflowed{0}, duplicates_detected{0};
   // Gauges.
-  metric accounts_missing{0}, session_queue_bytes{0}, idle_senders{0};
+  metric accounts_missing{0}, session_queue_bytes{0}, idle_senders{0}, backup_overdue_s{0};
   metric accounts{0}, accounts_stalled{0}, messages_queued{0}, messages_unacknowledged{0}, acknowledgements_queued{0};
 };
 
-/// The part that one object contributes to a gauge. It is taken back when the object ends.
+/// One object's contribution to a gauge. It is subtracted when the object is destroyed.
 class gauge_share {
 public:
   explicit gauge_share(metric& total) : total_{total} {}

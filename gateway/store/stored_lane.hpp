@@ -54,14 +54,14 @@ public:
   result<client_core::lane_file> load() override;
   /// It does not wait for the disk if a crash could only cause accepted messages to be offered to the cluster again.
   status save(const client_core::lane_file& lane) override;
-  std::span<const reading_key> present_readers() const override { return readers; }
+  std::span<const encryption_key> present_readers() const override { return readers; }
 
   /// The next save() records this.
   void note_accepted(std::string key_name, accepted_key what) {
     accepted_.emplace_back(std::move(key_name), std::move(what));
   }
 
-  std::vector<reading_key> readers;
+  std::vector<encryption_key> readers;
   /// While it is set, save() never waits, so that many lanes can share one commit.
   bool is_flushed_by_caller = false;
 

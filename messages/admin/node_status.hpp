@@ -154,10 +154,14 @@ struct node_status {
   std::vector<store_damage> damage{};
   std::vector<store_repair> healed{};
   std::uint64_t looked_through{}; ///< completed scrubs of the store
+  counters pushes{};              ///< the Web Push requests of this process, by result
+  std::uint64_t recovery_record_overdue_s{};
+  bool backup_verification_failed{};
   SIGNET_JSON_FIELDS(node, zone, version, cluster, node_key, time_ms, encrypted, stopping, joining, ready, listening,
                      restore_waits_for, problems, replica, cluster_members, services, links, connections, certificate,
                      clock, process, supervision, tree, bots, rows, security_events, seals, backup, backup_overdue_s,
-                     store, retention, long_readers, damage, healed, looked_through)
+                     store, retention, long_readers, damage, healed, looked_through, pushes, recovery_record_overdue_s,
+                     backup_verification_failed)
 };
 
 inline constexpr std::string_view status_path = "/status";

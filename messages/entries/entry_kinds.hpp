@@ -10,12 +10,12 @@ namespace signet {
 
 /// What an entry holds that erasure and retention must be able to delete.
 enum class personal_data : std::uint8_t {
-  none,      ///< only ids, numbers, keys and decisions of operators; the entry is never rewritten
-  messages,  ///< a batch
-  turns,     ///< turns of a bot with their mail, rows and batch
-  profile,   ///< the profile in an identity version
-  addresses, ///< the network addresses in security events
-  file_key,  ///< the key of a file's object in the bucket
+  none,       ///< only ids, numbers, keys and decisions of operators; the entry is never rewritten
+  messages,   ///< a batch
+  turns,      ///< turns of a bot with their mail, rows and batch
+  profile,    ///< the profile in an identity version
+  addresses,  ///< the network addresses in security events
+  row_secret, ///< a secret that is deleted with its row: the key of a file in the bucket, or a push subscription
 };
 
 /// Entries of low priority are refused earlier when the disk fills. The node works without them.
@@ -65,6 +65,15 @@ struct gateway_change {
   bool is_authorized = false;
 };
 bytes gateway_changed_entry(const gateway_change& what);
+struct push_change {
+  static constexpr std::size_t secret_bytes_max = 4'096;
+  permalink who;
+  public_key device;
+  bool is_subscribed = false;
+  bytes secret{};
+  log_index only_if{};
+};
+bytes push_changed_entry(const push_change& what);
 struct committed_content {
   permalink bot;
   std::uint64_t epoch = 0;
@@ -141,10 +150,12 @@ struct committed_content {
     read_erasures_restored, apply_erasures_restored, describe_erasures_restored)                                       \
   X(account_saved, AccountSaved, account_content, 3, normal, none, always_prune,                                       \
     read_account_saved, apply_account_saved, describe_account_saved)                                                   \
-  X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, file_key, prune_without_file_key,           \
+  X(file_bucket_changed, FileBucketChanged, file_bucket_change, 3, normal, row_secret, prune_without_file_key,         \
     read_file_bucket_changed, apply_file_bucket_changed, describe_file_bucket_changed)                                 \
   X(gateway_changed, GatewayChanged, gateway_change, 4, normal, none, never_prune,                                     \
     read_gateway_changed, apply_gateway_changed, describe_gateway_changed)                                             \
+  X(push_changed, PushChanged, push_change, 4, normal, row_secret, prune_ended_subscription,                           \
+    read_push_changed, apply_push_changed, describe_push_changed)                                                      \
   /* Add new kinds above this line. */
 // clang-format on
 

@@ -318,6 +318,12 @@ gateway_change read_gateway_changed(field_reader& fields, schema::GatewayChanged
   return {fields.as<public_key>(in.getKey()), in.getIsAuthorized()};
 }
 
+push_change read_push_changed(field_reader& fields, schema::PushChanged::Reader in) {
+  fields.good = in.getIsSubscribed() ? in.getOnlyIf() == 0 : in.getSecret().size() == 0;
+  return {fields.as<permalink>(in.getWho()), fields.as<public_key>(in.getDeviceKey()), in.getIsSubscribed(),
+          fields.data(in.getSecret(), push_change::secret_bytes_max), log_index{in.getOnlyIf()}};
+}
+
 file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBucketChanged::Reader in) {
   fields.good = in.getWhat() <= schema::FileBucketChanged::What::LOCATION_ABANDONED;
   return {static_cast<file_bucket_change::kind>(in.getWhat()),

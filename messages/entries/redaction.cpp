@@ -114,6 +114,11 @@ struct entry_redactor {
       what.secret = {};
     return file_bucket_entry(what);
   }
+  bytes operator()(push_change what) {
+    if (goes(0))
+      what.secret.clear();
+    return push_changed_entry(what);
+  }
 };
 
 /// A kind with personal data does not compile without an overload above.
@@ -155,7 +160,7 @@ redacted_parts parts_in(const entry_content& entry) {
     case personal_data::profile: return {.leaves = numbers_below(version_of(entry) ? 1 : 0)};
     case personal_data::addresses:
       return {.items = numbers_below(std::get<std::vector<security_event>>(entry.what).size())};
-    case personal_data::file_key: return {.items = {0}};
+    case personal_data::row_secret: return {.items = {0}};
   }
   return {};
 }

@@ -1,5 +1,5 @@
 #pragma once
-// What lets contents go: Forgetting of the schema, whose numbers these are.
+// Retention and erasure commands. They mirror Forgetting in the schema and use its numbers.
 #include "messages/ids.hpp"
 
 #include <array>
@@ -21,8 +21,8 @@ inline constexpr std::array<std::pair<std::string_view, std::uint32_t retention_
      {"turns", &retention_ttls::turns},
      {"backups", &retention_ttls::backups},
      {"records", &retention_ttls::records}}};
-/// The life of events when an operator has said "forever": with none, logins go with their records.
-inline constexpr std::uint32_t said_for_ever = UINT32_MAX;
+/// The TTL of events when an operator has set "forever". With no TTL, login events are pruned with their records.
+inline constexpr std::uint32_t ttl_forever = UINT32_MAX;
 
 /// What a store held after the entry at `index`: storage/snapshot/digest.hpp.
 struct snapshot_mark {
@@ -45,7 +45,7 @@ struct retention_command {
   std::uint64_t place = 0; ///< message: its log index. inbox: the last position. step: how much it may do
   wall_ms until{};         ///< step: this time has surely come
   retention_ttls rules{};
-  snapshot_mark mark{}; ///< beginning: what all members have found. cut: the index about which they disagree
+  snapshot_mark mark{}; ///< base_snapshot: the digest that all nodes computed. cut: the index they disagree on
 };
 inline constexpr std::array<std::string_view, 7> retention_command_names{"rules", "message", "inbox",    "person",
                                                                          "step",  "cut",     "beginning"};

@@ -29,7 +29,7 @@ std::size_t padded_size(std::size_t size) {
   return (size + unit - 1) / unit * unit;
 }
 
-tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const reading_secret> mine) {
+tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const encryption_secret> mine) {
   std::string_view problem = "not_for_this_device";
   for (; !slots.empty(); slots = slots.subspan(box_slot_bytes))
     for (const auto& each : mine) {
@@ -45,11 +45,11 @@ tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const 
 
 } // namespace
 
-reading_secret::reading_secret(secret_bytes from) : secret{std::move(from)} {
+encryption_secret::encryption_secret(secret_bytes from) : secret{std::move(from)} {
   crypto_scalarmult_base(key.raw.data(), secret.view().data());
 }
 
-result<box_key> make_box_key(std::span<const reading_key> readers) {
+result<box_key> make_box_key(std::span<const encryption_key> readers) {
   if (readers.empty() || readers.size() > box_readers_max)
     return fail(ec::malformed, "a private message must have 1 to 32 readers");
   box_key out{random_id<digest>(system_random()), {box_for_devices, static_cast<std::uint8_t>(readers.size())}};
@@ -106,7 +106,7 @@ std::optional<box_contents> parse_box_contents(bytes_view padded) {
 }
 
 tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                    const public_key& signer, std::span<const reading_secret> mine) {
+                                                    const public_key& signer, std::span<const encryption_secret> mine) {
   const auto refuse = [](std::string_view why) { return tl::make_unexpected(why); };
   if (!box.empty() && box[0] != box_for_devices)
     return refuse(box[0] == box_for_group ? "not_for_this_device" : "unknown_format");

@@ -9,11 +9,11 @@ namespace signet {
 inline constexpr std::string_view private_type = "signet.private", note_type = "signet.note";
 inline constexpr std::size_t box_readers_max = 32;
 
-struct reading_secret {
+struct encryption_secret {
   /// 32 bytes.
-  explicit reading_secret(secret_bytes from);
+  explicit encryption_secret(secret_bytes from);
   secret_bytes secret;
-  reading_key key;
+  encryption_key key;
 };
 
 struct box_contents {
@@ -29,7 +29,7 @@ struct box_key {
   bytes head;
 };
 /// `malformed`: no reader, too many, or a key of small order.
-result<box_key> make_box_key(std::span<const reading_key> readers);
+result<box_key> make_box_key(std::span<const encryption_key> readers);
 
 /// Of `place` count cluster, author, recipient, n, previous, time and expires. Types have at most type_bytes_max.
 bytes make_box(const box_key& key, const message_header& place, const public_key& signer, const box_contents& what);
@@ -40,8 +40,8 @@ struct opened_box {
 };
 /// Or the name of what is wrong. A box of a group is not_for_this_device.
 tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                    const public_key& signer, std::span<const reading_secret> mine);
-/// What stands in a box, with its padding.
+                                                    const public_key& signer, std::span<const encryption_secret> mine);
+/// Parses the padded plaintext of a box.
 std::optional<box_contents> parse_box_contents(bytes_view padded);
 
 } // namespace signet

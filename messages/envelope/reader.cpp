@@ -32,7 +32,7 @@ std::optional<reader_record> parse_reader(bytes_view raw) {
                        read_u64(&raw[65]),
                        wall_ms{read_u64(&raw[73])},
                        read_u32(&raw[81]),
-                       *reading_key::from(raw.subspan(85, 32)),
+                       *encryption_key::from(raw.subspan(85, 32)),
                        *signature::from(raw.subspan(117))};
 }
 

@@ -6,7 +6,7 @@
 namespace signet {
 
 /// X25519.
-using reading_key = id<struct reading_key_tag, 32>;
+using encryption_key = id<struct encryption_key_tag, 32>;
 
 struct reader_record {
   static constexpr std::size_t size = 181;
@@ -17,7 +17,7 @@ struct reader_record {
   std::uint64_t step = 0;
   wall_ms time{};
   std::uint32_t reads = 0;
-  reading_key key;
+  encryption_key key;
   signature proof{};
 
   bool operator==(const reader_record&) const = default;

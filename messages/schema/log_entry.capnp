@@ -39,6 +39,7 @@ struct LogEntry {
     accountSaved @28 :AccountSaved;
     fileBucketChanged @29 :FileBucketChanged;
     gatewayChanged @30 :GatewayChanged;
+    pushChanged @31 :PushChanged;
   }
 }
 
@@ -96,7 +97,7 @@ struct CursorAdvanced {
 
 struct SecurityEvent {
   # What somebody tried. No payload, no secrets; floods are counted before they are proposed.
-  kind @0 :Text;              # docs/security-events.md
+  kind @0 :Text;              # docs/security/security-events.md
   subject @1 :Data;           # Whom it names: a permalink or public key; may be empty.
   object @2 :Data;            # The second one, where there are two (key collision, fork); may be empty.
   detail @3 :Text;            # Short, from a closed set of words and numbers.
@@ -436,4 +437,13 @@ struct GatewayChanged {
   # The operator gives a gateway its own budget for logins, or takes it away. See storage/views/gateways.hpp.
   key @0 :Identity.PublicKey;
   isAuthorized @1 :Bool;
+}
+
+struct PushChanged {
+  # Sets or deletes the Web Push subscription of a device. See docs/protocol.md, section 23.
+  who @0 :Identity.Permalink;
+  deviceKey @1 :Identity.PublicKey;
+  isSubscribed @2 :Bool;
+  secret @3 :Data;    # The endpoint and its keys, encrypted under the cluster secret. Redacted when the subscription ends.
+  onlyIf @4 :UInt64;  # For a deletion by the leader: the log index of the subscription. 0: the device has asked.
 }

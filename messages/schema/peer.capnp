@@ -64,11 +64,13 @@ struct PeerAppend {
   leaderCommit @3 :LogIndex;
   prevChain @4 :Digest;    # of the record at prevIndex; empty: not told, or prevIndex is 0
   entries @5 :List(PeerEntry);  # of prevIndex + 1 and so on; none: a heartbeat
+  isCommitNotice @6 :Bool; # it needs no answer if it is accepted
 }
 struct PeerAppendResult {
   term @0 :Term;
   rejected @1 :LogIndex;   # 0: accepted
   lastIndex @2 :LogIndex;
+  commitCanWait @3 :Bool;  # nobody at the sender waits to learn that its entries are committed
 }
 struct PeerVote {
   term @0 :Term;
@@ -138,6 +140,7 @@ struct PeerRolledBack {
   store @0 :StoreId;
   termSeen @1 :Term;
   indexSeen @2 :LogIndex;
+  knowsAnotherStore @3 :Bool;
 }
 
 # ---- proposals: 1 to 4096 of a frame ---------------------------------------------------------------------------------

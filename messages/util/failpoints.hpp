@@ -14,6 +14,7 @@
 //   on_become_leader            this node was elected
 //   after_entries_before_apply  new entries stand in the open transaction, their effects do not
 //   before_apply, after_apply   of one entry
+//   after_delivery_before_apply a reader has been offered a message whose effects are not durable
 //   vote_before_commit, _after_commit      a term or a vote is in this transaction
 //   after_send_before_commit    entries have left for the followers, and stand nowhere on this disk yet
 //   txn_before_commit, txn_after_commit

@@ -64,7 +64,7 @@ private:
   bool with_contents_ = true;
 };
 
-/// Tells the transaction's changes to the fold as long as it lives.
+/// Reports the transaction's changes to the state hasher while this object exists.
 class observed {
 public:
   observed(write_txn& txn, state_hasher& hashing, std::uint32_t level) : txn_{txn} {
@@ -270,11 +270,11 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
       keep_acceptance(txn, index, *content, out.outcomes);
       if (at.level > level_first)
         keep_only_what_counts(at, out);
-      delete_file_keys(at);
+      delete_row_secrets(at);
     }
     drop_nonces(at);
   }
-  // At level 1 contents went into the hash. Who replays it without them knows none until it begins anew, with the rise.
+  // At level 1 the state hash covered contents. A replay without them has no hash until raising the level resets it.
   const auto& left = at.entry.left;
   const bool rises = at.level == level_first && out.kind == entry_kind::level_raised && out.code == ec::ok;
   const bool lacks = at.level == level_first && left && (!left->items.empty() || left->batch_bytes == 0);

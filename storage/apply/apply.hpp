@@ -3,19 +3,19 @@
 // besides the transaction, no iteration over unordered containers. Two nodes that have applied the same entries hold
 // the same rows and the same state hash.
 //
-// Everything that depends on the state is judged here and nowhere else for good; what sender and session ask beforehand
-// is only a courtesy. What does NOT depend on the state (signatures of batches, possession of keys, proofs of logins)
-// has been verified before the entry was proposed, and `signet verify` checks all of it again.
+// This is the authoritative validation of everything that depends on the state; earlier checks by the sender and the
+// session are advisory. What does NOT depend on the state (batch signatures, key possession, login proofs) is verified
+// before the entry is proposed, and again by `signet verify`.
 //
-// One entry, one transaction: effects, applied index and state hash. A refusal is an answer, not an error: the entry
-// stands in the log, applies to nothing, and moves the applied index like any other. An identical entry again gives the
-// same answer and changes nothing but that (except what is single-use: the nonce of a token).
+// One entry, one transaction: effects, applied index and state hash. A refusal is a result, not an error: the entry
+// stays in the log, has no effect, and advances the applied index like any other. A repeated entry gives the same
+// result and changes only that index (except for what is single-use: the nonce of a token).
 //
 // Time is that of the entry, never below that of the entry before, unless the entry is there to set it right
 // (clock_set).
 //
-// Security events that apply records itself, because it is what judges (whoever refuses something BEFORE it becomes an
-// entry reports it through SECURITY instead, so that each attempt is one event):
+// Apply records the following security events itself, because it makes the decision. Code that refuses something BEFORE
+// it becomes an entry reports it through SECURITY instead, so that each attempt is one event.
 //   identity_created, key_collision (subject: who claims, object: who holds), bad_signature (a version not signed by a
 //   key that may), login_ok, replayed_login (a spent token), session_renewed, session_expired, session_revoked (also
 //   when a version revokes the key of a session), fork and gap (one for each lane and entry; subject: author, object:
@@ -40,7 +40,7 @@ public:
   ~applier();
   applier(applier&&) noexcept;
 
-  /// Applies the command at `index`, which must be the applied index + 1. Its log record must stand in the same
+  /// Applies the command at `index`, which must be the applied index + 1. Its log record must be written in the same
   /// transaction or before (earlier messages of a lane are read from the log). Throws storage_failure: what the disk
   /// throws; internal (index out of order); wrong_format (a kind of entry that this version does not know: stop, and
   /// never skip it). `verified`: what the entry's batch is known to hold; it is believed only if its bytes are those of

@@ -27,8 +27,8 @@ namespace fs = std::filesystem;
 /// Payloads of one part, which is read in one transaction and written with one sync.
 constexpr std::size_t part_payload_bytes = 4U << 20;
 
-/// A stopped node may hold the entry that names the next beginning without having applied it. Replaying it needs that
-/// beginning as it was surveyed.
+/// A stopped node may hold the entry that names the next snapshot without having applied it. Replaying that entry needs
+/// the snapshot as it was when its digest was computed.
 snapshot_mark snapshot_until(const read_txn& txn, log_index end) {
   const auto round = read_pruning(txn);
   for (auto index = next(read_applied(txn).index); round.waits() && index <= end; index = next(index)) {
@@ -42,12 +42,12 @@ snapshot_mark snapshot_until(const read_txn& txn, log_index end) {
 /// The node had agreed to it before it was asked to wait.
 struct snapshot_advanced {};
 
-log_index let_go_by(const log_record& record) {
+log_index redacted_by(const log_record& record) {
   return record.type == 1 ? trailer_of(record.payload).value_or(redaction_trailer{}).by : log_index{};
 }
 
-/// Records from `behind` on, as many as fit; `behind` moves on, and `needed` to the newest entry that has let go of any
-/// of them.
+/// Reads as many records after `behind` as fit. Advances `behind`, and raises `needed` to the newest entry that has
+/// redacted any of them.
 bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {
   bytes out;
   const auto records = event_log::range(txn, next(behind.index), end, part_payload_bytes);
@@ -58,7 +58,7 @@ bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log
                                            " does not contain the hash of the previous record");
   for (const auto& each : records) {
     append_to_log_part(out, each.record);
-    needed = std::max(needed, let_go_by(each.record));
+    needed = std::max(needed, redacted_by(each.record));
   }
   behind = {records.back().index, records.back().record.term, records.back().hash};
   return out;
@@ -104,6 +104,7 @@ private:
     if (value(manifest_.index) != 0 && now->base_snapshot != manifest_.base_snapshot)
       throw snapshot_advanced{};
     manifest_ = std::move(*now);
+    manifest_.stated_scope = options_.scope();
     if (options_.with_files)
       files_ = files_of_backup(txn, manifest_.index);
     if (manifest_.index < needed_ || read_pruning(txn).base_snapshot.index < stood_.index || lacks_contents(txn))
@@ -139,7 +140,7 @@ private:
         if (one.where.slot != table::log::ref.slot)
           return false;
         done = decode_key<table::log>(one.what).index;
-        needed_ = std::max(needed_, let_go_by(decode_value<table::log>(one.what)));
+        needed_ = std::max(needed_, redacted_by(decode_value<table::log>(one.what)));
         return true;
       });
       if (auto added = add(out, backup_part_kind::rows, part.rows, done); !added)
@@ -172,8 +173,8 @@ private:
     return missing;
   }
 
-  /// A file that is missing may have been deleted since: then the backup goes on to the entry that says so. Else the
-  /// node gets time to fetch it.
+  /// If a missing file has been deleted meanwhile, the backup extends to the entry that deleted it. Otherwise the node
+  /// gets time to fetch it.
   status write_files(backup_sink& out) {
     constexpr int rounds_max = 20;
     constexpr std::chrono::milliseconds fetch_time{500};
@@ -288,7 +289,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
     if (each.id == whose->self)
       out.node = each.address;
   out.time = options.time.value_or(system_clock().wall());
-  // The cluster may have continued for months without a stopped node. A restore judges the backup's age by this time.
+  // The cluster may have run for months without a stopped node. A restore computes the backup's age from this time.
   if (!is_running && may_lack_acknowledged(txn) && applied.last_time != wall_ms{})
     out.time = std::min(out.time, applied.last_time);
   out.index = end;

@@ -39,6 +39,9 @@ struct backup_options {
   /// Returns the commit index of the cluster's leader. Beside a running node of a cluster, the backup must reach that index.
   std::function<result<log_index>()> ask_commit_index = {};
   std::optional<wall_ms> time = {};  ///< by which the backup expires; nothing: that of the system clock
+  bool has_cluster_secret = false;   ///< among `keys`
+
+  backup_scope scope() const { return {with_files, keys != nullptr, has_cluster_secret}; }
 };
 /// That of the options, or their file.
 result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options);
@@ -57,6 +60,7 @@ struct restore_options {
   random_source* random = &system_random();
   backup_progress progress;
   bool with_files = true;
+  const backup_reader* more_files = nullptr;  ///< an earlier backup, for the files that this one lacks
 };
 
 /// begin() refuses what cannot be right, rebuild() makes the store under DATA/restoring and checks it, publish() gives it its name. A

@@ -72,6 +72,7 @@ backup_manifest manifest_of(const ordered_json& from) {
   if (from.contains("lock"))
     out.lock = text(from, "lock");
   out.files_missing = from.contains("files_missing") ? number(from, "files_missing") : 0;
+  out.stated_scope = scope_in(from);
   out.encrypted_store = from.contains("encrypted_store");
   for (const auto& each : list(from, "parts")) {
     const auto kind = std::ranges::find(part_names, text(each, "kind"));
@@ -127,6 +128,8 @@ std::string to_text(const backup_manifest& what) {
     out.update({{"beginning", value(what.base_snapshot.index)}, {"beginning_rows", what.base_snapshot.rows.hex()}, {"beginning_contents", what.base_snapshot.contents.hex()}});
   if (what.files_missing > 0)
     out["files_missing"] = what.files_missing;
+  if (what.stated_scope)
+    out["scope"] = what.stated_scope->names();
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())

@@ -13,7 +13,7 @@
 //   tree     = only in files of `signet archive`, which hold nothing else: archive.hpp
 //   files    = behind the log: file_upkeep.hpp
 //   keys     = secrets of the node (storage/setup/kept_keys.hpp); only in a locked archive
-//   manifest = JSON, see backup_manifest. `tail -c 2000 FILE | strings` shows its end
+//   manifest = JSON, see backup_manifest. `signet backups FILE` shows it
 // The manifest stands last because it names the hashes of what is in front of it: an archive that broke off has none.
 //
 // In a locked archive every part is a box (messages/envelope/data_key.hpp) of what it would be, about "backup part " ‖ its number from 0
@@ -22,6 +22,7 @@
 
 #include "messages/util/descriptor.hpp"
 #include "messages/envelope/operator_key.hpp"
+#include "storage/backup/backup_scope.hpp"
 #include "storage/raft/types.hpp"
 #include "storage/tables/tables.hpp"
 
@@ -57,10 +58,12 @@ struct backup_manifest {
   std::uint64_t files_missing = 0;  ///< that it should hold, and its node did not have
   std::string lock;             ///< of the key of the parts; empty: they are in the clear
   std::vector<backup_part> parts;
+  std::optional<backup_scope> stated_scope{};
   bool operator==(const backup_manifest&) const = default;
 
   std::uint64_t size_bytes(backup_part_kind kind) const;
   bool holds_keys() const { return size_bytes(backup_part_kind::keys) > 0; }
+  backup_scope scope() const { return stated_scope.value_or(backup_scope{size_bytes(backup_part_kind::files) > 0, holds_keys(), holds_keys()}); }
 };
 std::string to_text(const backup_manifest& what);
 /// malformed: names the field. wrong_format: a newer version of the archive or of the store. Fields that are not known are passed over.

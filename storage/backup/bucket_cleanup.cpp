@@ -56,7 +56,27 @@ status remove_versions(bucket_run& run, object_list doomed, const std::function<
   return {};
 }
 
-status expire_manifests(bucket_run& run, wall_ms time, std::vector<std::string>& deleted) {
+/// The backups that no newer one covers.
+result<std::set<std::string>> find_irreplaceable(bucket_run& run) {
+  const auto entries = list_entries(run.bucket(), bucket_series::backups);
+  if (!entries)
+    return tl::make_unexpected(entries.error());
+  std::set<std::string> out;
+  replacement_check newer;
+  for (auto each = entries->rbegin(); each != entries->rend() && !newer.add(whole_scope, false); ++each) {
+    const auto manifest = stored_manifest::fetch(run.bucket(), each->name);
+    if (!manifest && manifest.error().code != ec::corrupt)
+      return tl::make_unexpected(manifest.error());
+    // An unknown scope may be whole, but covers nothing.
+    if (manifest && !newer.add(manifest->scope(run.key(), whole_scope), false)) {
+      out.insert(each->name);
+      newer.add(manifest->scope(run.key(), {}), each->is_complete);
+    }
+  }
+  return out;
+}
+
+status expire_manifests(bucket_run& run, wall_ms time, expired_backups& out) {
   auto expired = list_manifests(run.bucket(), bucket_series::backups);
   if (!expired)
     return tl::make_unexpected(expired.error());
@@ -64,9 +84,15 @@ status expire_manifests(bucket_run& run, wall_ms time, std::vector<std::string>&
     const auto name = parse_entry(each.name)->run;
     return name == run.name() || start_of(name) >= time;
   });
+  const auto needed = expired->empty() ? std::set<std::string>{} : find_irreplaceable(run);
+  if (!needed)
+    return tl::make_unexpected(needed.error());
+  for (const auto& name : *needed)
+    if (std::erase_if(*expired, [&](const s3::listed_object& each) { return each.name == name; }) > 0)
+      out.kept.push_back(name);
   return remove_versions(run, std::move(*expired), [&](const std::string& name) {
-    if (std::ranges::find(deleted, name) == deleted.end())
-      deleted.push_back(name);
+    if (std::ranges::count(out.deleted, name) == 0)
+      out.deleted.push_back(name);
   });
 }
 
@@ -108,14 +134,14 @@ status abort_uploads(s3::client& bucket, const std::vector<s3::unfinished_upload
 
 } // namespace
 
-status clean_bucket(bucket_run& run, wall_ms time, std::vector<std::string>& deleted) {
+status clean_bucket(bucket_run& run, wall_ms time, expired_backups& out) {
   auto& bucket = run.bucket();
   auto objects = bucket.list_versions(std::string{data_directory});
   if (!objects)
     return tl::make_unexpected(objects.error());
   const auto uploads = bucket.list_uploads(std::string{data_directory});
   return check_alone(run)
-      .and_then([&] { return expire_manifests(run, time, deleted); })
+      .and_then([&] { return expire_manifests(run, time, out); })
       .and_then([&] { return check_alone(run); }) // a run that has just begun may have read an expired manifest
       .and_then([&] { return keep_unreferenced(run, *objects); })
       .and_then([&] { return remove_versions(run, std::move(*objects), [](const std::string&) {}); })

@@ -9,8 +9,8 @@
 
 namespace signet::storage {
 
-/// Expires the backups that were started before `time`, except that of `run`. Adds their names to `deleted`, also if it
+/// Expires the backups that were started before `time`, if newer ones cover them. Adds their names to `out`, also if it
 /// fails later. locked: another run is in progress.
-status clean_bucket(bucket_run& run, wall_ms time, std::vector<std::string>& deleted);
+status clean_bucket(bucket_run& run, wall_ms time, expired_backups& out);
 
 } // namespace signet::storage

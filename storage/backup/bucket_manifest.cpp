@@ -22,6 +22,7 @@ bucket_header header_of(std::string_view text) {
   json_fields::read(from, "record", out.anchor.record);
   for (const auto& each : json_fields::get(from, "objects"))
     out.objects.emplace_back(json_fields::text_of(each, "objects"));
+  out.scope = scope_in(from);
   return out;
 }
 
@@ -125,13 +126,14 @@ bytes encode_manifest(const std::string& name, bucket_header header, const bucke
     append(secret, each.file.view());
     append_u32(secret, static_cast<std::uint32_t>(each.parts.size()));
   }
-  const auto text = json_fields::json{
-      {"lock", header.lock},
-      {"epoch", header.epoch},
-      {"index", value(header.anchor.index)},
-      {"record", header.anchor.record.hex()},
-      {"objects",
-       header.objects}}.dump();
+  json_fields::json fields{{"lock", header.lock},
+                           {"epoch", header.epoch},
+                           {"index", value(header.anchor.index)},
+                           {"record", header.anchor.record.hex()},
+                           {"objects", header.objects}};
+  if (const auto& scope = contents.manifest.stated_scope)
+    fields["scope"] = scope->names();
+  const auto text = fields.dump();
   auto out = to_bytes(as_bytes(bucket_magic));
   append_sized(out, text);
   append(out, key.encrypt(as_bytes(name + text), secret, system_random()));
@@ -169,6 +171,12 @@ result<stored_manifest> stored_manifest::decode(bytes_view whole, const std::str
   append(out.about_, text);
   out.box_ = to_bytes(rest);
   return out;
+}
+
+backup_scope stored_manifest::scope(const operator_key& with, const backup_scope& otherwise) const {
+  if (header_.scope)
+    return *header_.scope;
+  return decrypt(with).map([](const bucket_contents& found) { return found.manifest.scope(); }).value_or(otherwise);
 }
 
 result<bucket_contents> stored_manifest::decrypt(const operator_key& with) const {

@@ -7,7 +7,7 @@
 //   RUN = sequence number (8 digits) ‖ "-" ‖ 20261226T175000Z ‖ "-" ‖ 16 random hexadecimal digits
 //
 //   manifest = "signet-bucket-1\n" ‖ size u32 ‖ header ‖ box ‖ hash of all that 32
-//   header   = JSON: lock, epoch, index, record, objects. Cleanup reads it without a key
+//   header   = JSON: lock, epoch, index, record, objects, scope. Cleanup reads it without a key
 //   box      = of size u32 ‖ backup_manifest ‖ for each object { key 32 ‖ file id 32 ‖ parts u32 }, under the key
 //              in the lock, about the manifest's name ‖ header
 //   object   = its parts, each a box under the object's key, about its name ‖ " " ‖ the part's number in it
@@ -52,6 +52,7 @@ struct bucket_header {
   std::uint64_t epoch = 0; ///< of the owner that wrote it
   s3::log_anchor anchor;
   std::vector<std::string> objects{};
+  std::optional<backup_scope> scope{};
 };
 
 struct bucket_contents {
@@ -59,7 +60,7 @@ struct bucket_contents {
   std::vector<bucket_object> objects;
 };
 
-/// `header` gets its objects from `contents`.
+/// `header` gets its objects and its scope from `contents`.
 bytes encode_manifest(const std::string& name, bucket_header header, const bucket_contents& contents,
                       const data_key& key);
 
@@ -74,6 +75,8 @@ public:
   const bucket_header& header() const { return header_; }
   /// configuration: it has another key. corrupt: it was modified or renamed. wrong_format.
   result<bucket_contents> decrypt(const operator_key& with) const;
+  /// A manifest of 0.3.0 does not state it. If `with` cannot decrypt such a one, the result is `otherwise`.
+  backup_scope scope(const operator_key& with, const backup_scope& otherwise) const;
 
 private:
   std::string url_;

@@ -10,7 +10,8 @@ namespace {
 /// Encrypts parts into one object.
 class encrypted_upload {
 public:
-  encrypted_upload(s3::client& bucket, bucket_object what) : object{std::move(what)}, writer_{bucket, object.name} {}
+  encrypted_upload(s3::client& bucket, bucket_object what, std::uint64_t expected_bytes = 0)
+      : object{std::move(what)}, writer_{bucket, object.name, expected_bytes} {}
 
   status add(backup_part_kind kind, bytes_view content) {
     const auto box = key_.encrypt(as_bytes(object.about_part(object.parts.size())), content, system_random());
@@ -38,7 +39,8 @@ status purge_or_hide(s3::client& bucket, const std::string& name) {
 /// The last requests of a file, and the only request of a small one, are sent while the next files are read.
 class bucket_run::sink final : public backup_sink {
 public:
-  explicit sink(bucket_run& run) : run_{run}, log_connection_{connect()}, log_{log_connection_, run.new_object({})} {
+  sink(bucket_run& run, std::uint64_t log_bytes)
+      : run_{run}, log_connection_{connect()}, log_{log_connection_, run.new_object({}), log_bytes} {
     constexpr std::size_t files_in_flight = 4;
     while (slots_.size() < files_in_flight)
       slots_.push_back({connect()});
@@ -187,7 +189,9 @@ status bucket_run::offer_for_reuse(std::vector<bucket_object> objects) {
   });
 }
 
-std::unique_ptr<backup_sink> bucket_run::open_sink() { return std::make_unique<sink>(*this); }
+std::unique_ptr<backup_sink> bucket_run::open_sink(std::uint64_t log_bytes) {
+  return std::make_unique<sink>(*this, log_bytes);
+}
 
 bucket_object bucket_run::new_object(const digest& file) {
   bucket_object out{std::string{data_directory} + name_ + "/" + std::to_string(objects_++), {}, file};

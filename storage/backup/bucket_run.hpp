@@ -23,11 +23,13 @@ public:
   /// Checks that `who` owns the prefix, writes the marker, and reads the previous manifest.
   status begin(const s3::claimant& who);
   /// For backup_options::open_sink. A later sink reuses the files that an earlier one has uploaded.
-  std::unique_ptr<backup_sink> open_sink();
+  /// `log_bytes` is an estimate.
+  std::unique_ptr<backup_sink> open_sink(std::uint64_t log_bytes);
   /// Fails if this run may no longer publish or delete.
   status check_not_fenced();
 
   s3::client& bucket() const { return bucket_; }
+  const operator_key& key() const { return operator_key_; }
   const std::string& name() const { return name_; }
   /// Of an archive: the manifest of the one before it, or an empty one.
   const backup_manifest& previous_archive() const { return previous_archive_; }

@@ -18,11 +18,11 @@ namespace {
 
 constexpr std::string_view erasure_list_format = "signet-erasures-1";
 
-/// Every record that is not pruned, up to `end`.
-void each_kept_record(const environment& store, log_index end,
+/// Every record that is not pruned, behind `after` and up to `end`.
+void each_kept_record(const environment& store, log_index after, log_index end,
                       const std::function<void(const read_txn&, const past_record&)>& visit) {
   constexpr int records_per_transaction = 1'000;
-  for (log_index index{}; index < end;) {
+  for (auto index = after; index < end;) {
     const auto txn = store.read();
     for (int i = 0; i < records_per_transaction && (index = next_kept(txn, index)) <= end; ++i)
       visit(txn, read_past(txn, index));
@@ -120,9 +120,10 @@ erasure erasure_in(const nlohmann::json& from) {
 
 } // namespace
 
-erasure_list export_erasures(const environment& store) {
+erasure_list export_erasures(const environment& store, log_index after, const erasure_list& earlier) {
   const auto applied = read_applied(store.read());
-  erasure_list out{find_cluster(store.read()).value_or(cluster_id{}), {}, applied.last_time};
+  erasure_list out{
+      find_cluster(store.read()).value_or(cluster_id{}), earlier.since, applied.last_time, {}, earlier.rollbacks};
   // What a shorter TTL has allowed to be pruned does not come back when the TTL is raised.
   std::uint64_t backups_ms = 0;
   const auto end_rule = [&, may_lack_records = has_pruned(store.read())](wall_ms time) {
@@ -136,7 +137,8 @@ erasure_list export_erasures(const environment& store) {
     if (each.what == erasure::kind::person ? people.insert(each.who).second : others.insert(id_of(each)).second)
       out.erasures.push_back(each);
   };
-  each_kept_record(store, applied.index, [&](const read_txn& txn, const past_record& record) {
+  std::ranges::for_each(earlier.erasures, add);
+  each_kept_record(store, after, applied.index, [&](const read_txn& txn, const past_record& record) {
     if (const auto* restored = std::get_if<std::vector<erasure>>(&record.entry.what))
       std::ranges::for_each(*restored, add);
     add_rollbacks(out.rollbacks, txn, record);
@@ -155,6 +157,35 @@ erasure_list export_erasures(const environment& store) {
     add({erasure::kind::person, key.id, {}, 0, out.time});
     return true;
   });
+  return out;
+}
+
+bool has_erasure(const environment& store, log_index after, log_index end) {
+  bool out = false;
+  each_kept_record(store, after, end, [&](const read_txn&, const past_record& record) {
+    const auto* said = std::get_if<retention_command>(&record.entry.what);
+    out =
+        out || (said && erasure_kind_of(said->what)) || std::holds_alternative<std::vector<erasure>>(record.entry.what);
+  });
+  return out;
+}
+
+erasure_list merge_erasure_lists(const cluster_id& cluster, std::vector<erasure_list> lists) {
+  erasure_list out{cluster, wall_ms{UINT64_MAX}};
+  std::set<erasure_id> seen;
+  for (const auto& list : lists) {
+    out.time = std::max(out.time, list.time);
+    for (const auto& each : list.erasures)
+      if (seen.insert(id_of(each.what == erasure::kind::person ? erasure{each.what, each.who} : each)).second)
+        out.erasures.push_back(each);
+    for (const auto& each : list.rollbacks)
+      if (std::ranges::count(out.rollbacks, each) == 0)
+        out.rollbacks.push_back(each);
+  }
+  std::ranges::sort(lists, std::greater{}, &erasure_list::time);
+  for (const auto& list : lists)
+    if (list.time == out.time || list.time >= out.since)
+      out.since = std::min(out.since, list.since);
   return out;
 }
 
@@ -180,7 +211,7 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
     if (each.what == erasure::kind::message)
       readable[each.message] = {};
   each_kept_record(
-      restored, readable.empty() ? log_index{} : applied.index, [&](const read_txn&, const past_record& record) {
+      restored, {}, readable.empty() ? log_index{} : applied.index, [&](const read_txn&, const past_record& record) {
         const auto batch = batch_of(record.entry);
         for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf)
           if (const auto found = readable.find(batch->link(leaf)); found != readable.end() && !batch->is_gone(leaf))

@@ -37,7 +37,12 @@ struct erasure_list {
 std::optional<wall_ms> find_rollback_before_erasures(const erasure_list& list, wall_ms last_entry_time);
 
 /// Reads the whole log in short transactions, also beside a running node. Throws storage_failure.
-erasure_list export_erasures(const environment& store);
+/// Given an `earlier` export that reached the index `after`, it reads only the rest.
+erasure_list export_erasures(const environment& store, log_index after = {}, const erasure_list& earlier = {});
+/// Whether one of these records may add to the list. Throws storage_failure.
+bool has_erasure(const environment& store, log_index after, log_index end);
+/// Its time is that of the newest list, and it is complete as far back as the lists overlap.
+erasure_list merge_erasure_lists(const cluster_id& cluster, std::vector<erasure_list> lists);
 /// Those erasures that a restored store has not applied, each once and with the places that their messages have there.
 /// Throws storage_failure.
 std::vector<erasure> find_unapplied(const environment& restored, std::vector<erasure> erasures);

@@ -18,16 +18,25 @@ bool was_abandoned_before(const std::filesystem::path& partial, wall_ms time) {
          about.st_mtime < static_cast<std::int64_t>(value(time) / 1'000) && ::flock(file.get(), LOCK_SH | LOCK_NB) == 0;
 }
 
-bool has_expired(const std::filesystem::path& file, const cluster_id& cluster, wall_ms time) {
-  const auto name = file.filename().string();
-  if (!name.starts_with("signet-"))
-    return false;
-  if (name.ends_with("Z.backup.partial"))
-    return was_abandoned_before(file, time);
-  if (!name.ends_with("Z.backup") && !name.ends_with("Z-incomplete.backup"))
-    return false;
-  const auto backup = backup_reader::open(file);
-  return backup && backup->manifest().cluster == cluster && backup->manifest().time < time;
+result<expired_backups> find_expired(const std::filesystem::path& directory, const cluster_id& cluster, wall_ms time) {
+  expired_backups out;
+  std::map<std::pair<wall_ms, std::string>, backup_manifest, std::greater<>> newest_first;
+  std::error_code failed;
+  for (const auto& each : std::filesystem::directory_iterator{directory, failed}) {
+    const auto name = each.path().filename().string();
+    if (name.starts_with("signet-") && name.ends_with("Z.backup.partial") && was_abandoned_before(each.path(), time))
+      out.deleted.push_back(name);
+    else if (is_timestamped_backup(name))
+      if (const auto backup = backup_reader::open(each.path()); backup && backup->manifest().cluster == cluster)
+        newest_first[{backup->manifest().time, name}] = backup->manifest();
+  }
+  if (failed)
+    return fail(ec::io, "read " + directory.string() + ": " + failed.message());
+  replacement_check newer;
+  for (const auto& [key, manifest] : newest_first)
+    if (const bool is_covered = newer.add(manifest.scope(), manifest.files_missing == 0); manifest.time < time)
+      (is_covered ? out.deleted : out.kept).push_back(key.second);
+  return out;
 }
 
 } // namespace
@@ -39,20 +48,19 @@ result<std::uint32_t> read_backup_ttl_s(const std::filesystem::path& data,
       .map([](const auto& store) { return read_retention(store->read()).rules.backups; });
 }
 
-result<std::vector<std::string>> delete_backups_before(const std::filesystem::path& directory,
-                                                       const cluster_id& cluster, wall_ms time) {
-  std::vector<std::string> out;
-  std::error_code failed;
-  for (const auto& each : std::filesystem::directory_iterator{directory, failed}) {
-    if (!has_expired(each.path(), cluster, time))
-      continue;
-    if (!std::filesystem::remove(each.path(), failed))
-      return fail(ec::io, "delete " + each.path().string() + ": " + failed.message());
-    out.push_back(each.path().filename().string());
-  }
-  if (failed)
-    return fail(ec::io, "read " + directory.string() + ": " + failed.message());
-  return out;
+bool is_timestamped_backup(std::string_view name) {
+  return name.starts_with("signet-") && (name.ends_with("Z.backup") || name.ends_with("Z-incomplete.backup"));
+}
+
+result<expired_backups> delete_backups_before(const std::filesystem::path& directory, const cluster_id& cluster,
+                                              wall_ms time) {
+  return find_expired(directory, cluster, time)
+      .and_then([&](const expired_backups& expired) -> result<expired_backups> {
+        for (const auto& name : expired.deleted)
+          if (std::error_code failed; !std::filesystem::remove(directory / name, failed))
+            return fail(ec::io, "delete " + (directory / name).string() + ": " + failed.message());
+        return expired;
+      });
 }
 
 } // namespace signet::storage

@@ -46,13 +46,13 @@ result<std::string> choose_member(const raft::configuration& members, const std:
     return node;
   if (!node.empty())
     return fail(ec::configuration, "node " + node + " is not in this backup's cluster; its nodes are: " + node_names(members) +
-                                     ". If it joined after the backup, restore those nodes, and then add it again (docs/backup.md)");
+                                     ". If it joined after the backup, restore those nodes, and then add it again (docs/operate/restore.md)");
   if (members.size() == 1)
     return members.front().address;
   return fail(ec::configuration,
               "this backup is of a cluster of several nodes: " + node_names(members) +
                 ". If a majority of the voters survives, do not restore a lost node; run: signet recover --config FILE --name NODE. "
-                "Otherwise stop every node, restore the same backup for each with --name NODE, and then start them (docs/backup.md)");
+                "Otherwise stop every node, restore the same backup for each with --name NODE, and then start them (docs/operate/restore.md)");
 }
 
 } // namespace
@@ -225,6 +225,8 @@ result<restoration::loose_ends> restoration::complete(const std::shared_ptr<cons
     return tl::make_unexpected(store.error());
   file_store files{options_.data, encrypted_by};
   auto missing = options_.with_files ? restore_files(*from_, **store, files) : find_missing_files(**store, files);
+  if (missing && !missing->empty() && options_.more_files != nullptr)
+    missing = restore_files(*options_.more_files, **store, files);
   if (!missing)
     return tl::make_unexpected(missing.error());
   const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};

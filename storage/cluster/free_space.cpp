@@ -22,17 +22,17 @@ std::string_view name(peer::room x) {
 }
 
 /// Who has told nothing, because it is of an older release or has just been linked, counts as fine.
-peer::room replicator::state::room_of(const std::string& node) const {
+peer::room replicator::state::free_space_of(const std::string& node) const {
   if (node == options.node)
     return store->room();
   const auto found = known.all().find(node);
   return found != known.all().end() && found->second.vitals ? found->second.vitals->room : peer::room::fine;
 }
 
-void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
+void replicator::state::assess_free_space(steady_ms now, replicator_turn& out) {
   const auto& core = store->consensus();
   if (!leads()) {
-    short_of_room.clear();
+    low_space_nodes.clear();
     return;
   }
   struct voter {
@@ -43,9 +43,9 @@ void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
   std::size_t voters = 0;
   for (const auto& member : core.members()) {
     const bool here = member.id == core.leader();
-    const auto room = room_of(member.address);
+    const auto room = free_space_of(member.address);
     if (here || known.linked(member.address))
-      note_room(member.address, room, out);
+      note_free_space(member.address, room, out);
     if (member.role != raft::member_role::voter)
       continue;
     ++voters;
@@ -54,7 +54,7 @@ void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
   }
   std::sort(linked.begin(), linked.end(), [](const voter& a, const voter& b) { return a.room < b.room; });
 
-  room_of_majority found{voters > 1, peer::room::fine, {}};
+  majority_free_space found{voters > 1, peer::room::fine, {}};
   // Who is not linked keeps nothing now, and may come back full: it is not counted on. Without a majority room is not
   // the matter.
   if (const auto needed = voters / 2 + 1; voters > 1 && linked.size() >= needed)
@@ -81,8 +81,8 @@ void replicator::state::weigh_room(steady_ms now, replicator_turn& out) {
   (void)store->hand_over(next->who->id, now); // refused for now: tried again
 }
 
-void replicator::state::note_room(const std::string& node, peer::room room, replicator_turn& out) {
-  auto& before = short_of_room[node];
+void replicator::state::note_free_space(const std::string& node, peer::room room, replicator_turn& out) {
+  auto& before = low_space_nodes[node];
   if (room > before)
     out.alarms.push_back("the disk or the map of node " + node +
                          (room == peer::room::full

@@ -1,10 +1,9 @@
-// Who may put a damaged store aside: the others must be able to do without it, and it without them.
+// Decides which node may discard a damaged store.
 //
-// The problem: a member that gives up its store forgets what it has promised and what it held. If two did so at once,
-// entries that were acknowledged could be gone. The idea: it asks the leader first, and only one at a time is let go:
-// when all the others that are needed for a majority are linked, hold everything that is committed, and nobody else is
-// being brought up to date. It is then a member whose disk was lost, and the leader takes it in anew under another id
-// (member_changes).
+// A node that discards its store loses its votes and entries. If two did so at once, acknowledged entries could be
+// lost. So a node asks the leader first, which permits one at a time: when all other nodes needed for a majority are
+// connected and hold every committed entry, and no other node is catching up. The node is then treated as having lost
+// its disk, and the leader adds it again under a new id (member_changes).
 
 #include "storage/cluster/state.hpp"
 

@@ -43,7 +43,7 @@ struct candidate {
 };
 
 /// A change that the files must allow: see storage/files/census.hpp.
-struct file_question {
+struct file_guard_request {
   const raft::configuration& members;
   const raft::configuration& next;
   steady_ms ordered;  ///< copies must have been verified since then
@@ -53,7 +53,7 @@ struct file_answer {
   std::string waits_for;       ///< empty: the change may be made
   std::uint64_t progress = 0;  ///< changes while files are verified or copied
 };
-using file_guard = std::function<file_answer(const file_question&)>;
+using file_guard = std::function<file_answer(const file_guard_request&)>;
 
 class member_changes {
 public:

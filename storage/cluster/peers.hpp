@@ -48,6 +48,8 @@ struct known_peer {
   std::optional<steady_ms> heard;
   taken_numbers proposals;                 ///< its forward tickets
   log_index commit_told{};                 ///< the highest commit index that was sent to it over this link
+  bool commit_can_wait = false;            ///< from its last append_entries_result
+  std::optional<steady_ms> notice_due;     ///< of a commit that it has not been told
 };
 
 class peers {

@@ -82,7 +82,8 @@ void replicator::state::take_consensus(const std::string& from, peer::frame& wha
     if (auto found = shipments.find(from); found != shipments.end() && found->second.shipper &&
                                            result->term == store->consensus().current_term())
       found->second.shipper->on_result(*result, turned);
-  store->receive({what.from, what.sender_term, std::move(said.message)});
+  sender.commit_can_wait = said.commit_can_wait;
+  store->receive({what.from, what.sender_term, std::move(said.message)}, said.is_commit_notice);
 }
 
 void replicator::state::take_proposals(const std::string& from, peer::proposals& what, replicator_turn& out) {
@@ -98,7 +99,7 @@ void replicator::state::take_proposals(const std::string& from, peer::proposals&
         return tl::make_unexpected(room.error());  // before signatures are checked, which takes longer
       if (auto proven_here = check_proofs(each.entry, &store->proven()); !proven_here)
         return tl::make_unexpected(proven_here.error());
-      return store->propose(each.entry, each.from_reserve);
+      return store->propose(each.entry, each.from_reserve, proposer::peer);
     }();
     if (ticket)
       foreigners.emplace(static_cast<std::uint64_t>(*ticket), foreign{from, each.ticket});

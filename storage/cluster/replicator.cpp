@@ -64,8 +64,10 @@ std::vector<outgoing_frame> replicator::state::frames_of(std::vector<outgoing_me
       auto& told = known[*node].commit_told;
       told = std::max(told, std::min(append->leader_commit, end));
     }
+    const bool commit_can_wait =
+      std::holds_alternative<raft::append_entries_result>(message.body) && desk.entries() == 0 && !store->has_demand();
     out.push_back({std::move(*node), {self(), message.to, store->consensus().current_term(),
-                                      peer::consensus{std::move(message.body), message.prev_chain}}});
+                                      peer::consensus{std::move(message.body), message.prev_chain, false, commit_can_wait}}});
   }
   return out;
 }
@@ -89,8 +91,9 @@ peer::position replicator::state::own_position() const {
 }
 
 /// A follower learns with the next message what is committed. If nothing else goes to it, a client there would wait for
-/// the next heartbeat.
+/// the next heartbeat. If nobody waits there, the next entries may carry the news instead.
 void replicator::state::nudge(replicator_turn& out) {
+  next_notice = steady_ms{UINT64_MAX};
   if (!leads())
     return;
   const auto& core = store->consensus();
@@ -100,8 +103,14 @@ void replicator::state::nudge(replicator_turn& out) {
     auto match = core.match_index(member.id);
     auto committed = std::min(core.commit_index(), match);
     auto& peer = known[member.address];
+    const auto due = std::exchange(peer.notice_due, std::nullopt).value_or(turned + commit_notice_delay_ms);
     if (committed <= peer.commit_told)
       continue;
+    if (peer.commit_can_wait && turned < due) {
+      peer.notice_due = due;
+      next_notice = std::min(next_notice, due);
+      continue;
+    }
     auto record = store->find_record(match);
     if (!record)
       continue;
@@ -111,7 +120,7 @@ void replicator::state::nudge(replicator_turn& out) {
     empty.prev_index = match;
     empty.prev_term = record->term;
     empty.leader_commit = core.commit_index();
-    send(out, member.address, member.id, peer::consensus{std::move(empty), record->chain});
+    send(out, member.address, member.id, peer::consensus{std::move(empty), record->chain, true});
   }
 }
 
@@ -154,13 +163,18 @@ void replicator::state::tell_proposers(turn_result& done, steady_ms now, replica
     settled_cut = {};
   if (value(settled_cut) == 0 || std::ranges::any_of(done.appended, is_snapshot))
     snapshot_ticket.reset();
+  pass_on(done.appended, std::move(done.answers), now, out);
+}
+
+void replicator::state::pass_on(const std::vector<appended_proposal>& places, std::vector<proposal_answer> answers, steady_ms now,
+                                replicator_turn& out) {
   std::map<std::string, peer::proposals_answered> told;
-  for (const auto& each : done.appended)
+  for (const auto& each : places)
     if (auto found = foreigners.find(static_cast<std::uint64_t>(each.ticket)); found != foreigners.end()) {
       told[found->second.node].list.push_back({found->second.ticket, ec::ok, each.index, each.term});
       foreigners.erase(found);
     }
-  for (auto& each : done.answers) {
+  for (auto& each : answers) {
     if (desk.store_answered(each.ticket, std::move(each.outcome), now))
       continue;
     auto found = foreigners.find(static_cast<std::uint64_t>(each.ticket));
@@ -267,7 +281,7 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   }
   s.desk.expire(now);
   if (!s.store->joining()) {
-    s.weigh_room(now, out);
+    s.assess_free_space(now, out);
     s.dispatch(now, out);
     if (!s.snapshot_ticket)
       s.change_members(now, out);
@@ -279,6 +293,7 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   early_handler hand_early;
   if (early)
     hand_early = [&](early_output ready) {
+      s.pass_on(ready.places, {}, now, out);
       for (auto& frame : s.frames_of(std::move(ready.messages)))
         out.frames.push_back(std::move(frame));
       s.nudge(out);
@@ -301,6 +316,8 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   s.ship(now, out);
   s.note_members();
   s.compare(now, done.advanced, out);
+  if (!s.store->joining())
+    s.checked_up_to = std::max(s.store->consensus().last_index(), s.trusted.empty() ? log_index{} : s.trusted.back().index);
   for (const auto& each : done.refused_messages)
     out.refused.push_back(render(each));
 
@@ -321,7 +338,7 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
 
 steady_ms replicator::next_timeout() const {
   const auto& s = *state_;
-  auto due = std::min({s.store->next_timeout(), s.desk.next_timeout(), s.changes.next_timeout(s.turned)});
+  auto due = std::min({s.store->next_timeout(), s.desk.next_timeout(), s.changes.next_timeout(s.turned), s.next_notice});
   if (!s.store->joining())
     due = std::min(due, s.watch.next_timeout());
   if (s.arriving)
@@ -361,6 +378,9 @@ const compaction& replicator::compacting() const { return state_->store->compact
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
 log_index replicator::promised() const { return state_->store->promised(); }
+void replicator::request_apply() { state_->store->request_apply(); }
+proven_batches& replicator::proven() { return state_->store->proven(); }
+log_index replicator::checked_up_to() const { return state_->checked_up_to; }
 bool replicator::joining() const { return state_->store->joining(); }
 bool replicator::knows_leader() const { return state_->leader_name().has_value(); }
 peer::room replicator::room() const { return state_->store->room(); }
@@ -404,7 +424,7 @@ cluster_picture replicator::cluster() const {
     each.self = member.id == out.self.self;
     each.leader = member.id == core.leader();
     auto found = s.known.all().find(member.address);
-    each.room = s.room_of(member.address);
+    each.room = s.free_space_of(member.address);
     each.linked = each.self || (found != s.known.all().end() && found->second.linked);
     each.reads = each.self ? s.options.reads : found != s.known.all().end() ? found->second.reads : 0;
     if (found != s.known.all().end())

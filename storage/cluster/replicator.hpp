@@ -15,7 +15,7 @@
 //   - raises the level of the log when all members read the next one, and keeps out who cannot read it (cluster/levels);
 //   - moves the beginning of the log when all members agree, and gives it to new ones (cluster/beginning, cluster/arriving);
 //   - refuses messages that no majority has room for, and leads only where there is room (storage/cluster/room);
-//   - tells followers at once what is committed (a message without entries, when nothing else carries it).
+//   - tells followers what is committed, at once if somebody waits there (a message without entries, when nothing else carries it).
 // Names: a member's address in the configuration is its node name; a server id belongs to one store for ever.
 //
 // Failures: as of replica_store (storage_failure: exit 71). `fenced` says why this node must not go on at all (exit 72).
@@ -28,6 +28,9 @@
 #include "storage/views/level.hpp"
 
 namespace signet::storage {
+
+/// How long a leader waits for entries that could carry the commit index to a follower where nobody waits for it.
+inline constexpr std::uint64_t commit_notice_delay_ms = 10;
 
 struct replicator_options {
   replica_options store;  ///< consensus.self may be 0: whoever the store says
@@ -170,6 +173,10 @@ public:
   environment& store();
   log_index applied() const;
   log_index promised() const;  ///< see replica_store
+  void request_apply();        ///< likewise
+  /// For any thread: the batches that need no check, and the index up to which entries usually need none.
+  proven_batches& proven();
+  log_index checked_up_to() const;
   bool joining() const;
   bool knows_leader() const;
   peer::room room() const;  ///< of this node

@@ -30,7 +30,7 @@ void replicator::state::look_who_lags() {
     // 0: a new leader has not heard of it yet.
     auto match = core.match_index(member.id);
     if (member.id != core.leader() && match != log_index{} && value(match) + options.ship_above_entries < value(last) &&
-        room_of(member.address) != peer::room::full)
+        free_space_of(member.address) != peer::room::full)
       want_shipment(member.address, member.id, last);
   }
 }
@@ -79,7 +79,7 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
   std::vector<raft::server_id> shipped_to;
   for (auto next = shipments.begin(); next != shipments.end();) {
     auto& [node, each] = *next;
-    if (!known.linked(node) || core.match_index(each.to) >= each.target || room_of(node) == peer::room::full) {
+    if (!known.linked(node) || core.match_index(each.to) >= each.target || free_space_of(node) == peer::room::full) {
       next = shipments.erase(next);
       continue;
     }
@@ -99,7 +99,7 @@ void replicator::state::ship(steady_ms now, replicator_turn& out) {
   }
   // Who takes no entries is spared them: consensus only asks now and then whether it is there.
   for (const auto& member : core.members())
-    if (member.id != core.leader() && (!known.linked(member.address) || room_of(member.address) == peer::room::full))
+    if (member.id != core.leader() && (!known.linked(member.address) || free_space_of(member.address) == peer::room::full))
       shipped_to.push_back(member.id);
   store->ship_to(std::move(shipped_to));
 }

@@ -9,6 +9,7 @@
 #include "storage/peer/log_shipper.hpp"
 #include "storage/peer/member_memory.hpp"
 
+#include <atomic>
 #include <deque>
 
 namespace signet::storage {
@@ -67,6 +68,7 @@ struct replicator::state {
   /// Ahead of our log, oldest first: a majority of the voters holds these. Entries up to the newest are appended without
   /// proofs; when one is reached, our chain must be the same, or this node fences itself.
   std::deque<peer::checkpoint> trusted;
+  std::atomic<log_index> checked_up_to{};
   log_index voters_of{};
   std::set<std::string> complained;  ///< alarms that were raised and still stand
 
@@ -95,6 +97,7 @@ struct replicator::state {
   std::vector<outgoing_frame> frames_of(std::vector<outgoing_message> messages);
   peer::position own_position() const;
   void nudge(replicator_turn& out);
+  steady_ms next_notice{UINT64_MAX};  ///< the earliest known_peer::notice_due
 
   // -- frames in (receive.cpp) -----------------------------------------------------------------------------------------
   void take_frames(steady_ms now, wall_ms wall, replicator_turn& out);
@@ -129,11 +132,11 @@ struct replicator::state {
   void tell_vitals(steady_ms now, replicator_turn& out);
 
   // -- free space (free_space.cpp) -------------------------------------------------------------------------------------
-  std::map<std::string, peer::room> short_of_room;  ///< what this leader has said of it
+  std::map<std::string, peer::room> low_space_nodes;  ///< what this leader has said of it
   std::optional<steady_ms> handed_over;             ///< for want of room
-  peer::room room_of(const std::string& node) const;
-  void weigh_room(steady_ms now, replicator_turn& out);
-  void note_room(const std::string& node, peer::room room, replicator_turn& out);
+  peer::room free_space_of(const std::string& node) const;
+  void assess_free_space(steady_ms now, replicator_turn& out);
+  void note_free_space(const std::string& node, peer::room room, replicator_turn& out);
 
   // -- the snapshot moves (snapshot_agreement.cpp) --------------------------------------------------------------------
   std::optional<proposal_ticket> snapshot_ticket;  ///< until the store has appended or refused it
@@ -186,6 +189,7 @@ struct replicator::state {
   // -- proposals -------------------------------------------------------------------------------------------------------
   void dispatch(steady_ms now, replicator_turn& out);
   void tell_proposers(turn_result& done, steady_ms now, replicator_turn& out);
+  void pass_on(const std::vector<appended_proposal>& places, std::vector<proposal_answer> answers, steady_ms now, replicator_turn& out);
 };
 
 } // namespace signet::storage

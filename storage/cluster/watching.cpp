@@ -1,5 +1,6 @@
 // What makes this node believe a peer, and what makes it doubt itself.
 
+#include "storage/cluster/fencing_advice.hpp"
 #include "storage/cluster/state.hpp"
 
 #include "storage/peer/chain_check.hpp"
@@ -51,11 +52,9 @@ void replicator::state::take_reminder(const std::string& from, const peer::rolle
   if (!known.member(from) && !may_lack_members)
     return;
   auto end = store->end_of_log();
-  fenced = error{ec::corrupt,
-                 "node " + from + " remembers this store with term " + to_string(said.term_seen) + " and log index " +
-                   to_string(said.index_seen) + ", and it shows term " + to_string(store->consensus().current_term()) +
-                   " and " + to_string(end.last) + ": the disk was rolled back to an older state, or this is a copy. Next: signet "
-                                                   "recover --config FILE --name " + options.node};
+  const auto theirs = known[from].position.value_or(peer::position{});
+  fenced = error{ec::corrupt, fencing_advice({options.node, from, said, store->consensus().current_term(), end.last, end.applied,
+                                              theirs.applied, find_restored(store->store().read())})};
 }
 
 /// Whether what a peer appends may go to consensus: it continues our log by content, and holds nothing that its authors have
@@ -64,8 +63,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
   const auto* append = std::get_if<raft::append_entries>(&said.message);
   if (append == nullptr || append->term < store->consensus().current_term())
     return true;  // of a leadership that is over: consensus refuses it, whatever it says
-  auto end = store->end_of_log();
-  auto diverged = peer::find_divergence(*append, said.prev_chain, end.applied,
+  auto diverged = peer::find_divergence(*append, said.prev_chain, store->applied(),
                                         [this](log_index index) -> std::optional<peer::known_record> {
                                           auto found = store->find_record(index);
                                           if (!found)
@@ -89,7 +87,7 @@ bool replicator::state::believable(const std::string& from, const peer::consensu
     }
     if (!trusted.empty() && index <= trusted.back().index)
       continue;
-    if (auto here = index <= end.last ? store->find_record(index) : std::nullopt; here && here->term == e.term)
+    if (auto here = index <= store->consensus().last_index() ? store->find_record(index) : std::nullopt; here && here->term == e.term)
       continue;  // the same entry stands here already
     if (auto good = check_proofs(e.payload, &store->proven()); !good) {
       alarm(out, "node " + from + " appends at index " + to_string(index) + " data without a valid signature: " + render(good.error()));

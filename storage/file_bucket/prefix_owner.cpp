@@ -62,7 +62,7 @@ status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t ep
 
 } // namespace
 
-result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_question& asked) {
+result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_request& asked) {
   const auto found = s3::read_owner(bucket);
   if (!found)
     return tl::make_unexpected(found.error());

@@ -20,7 +20,7 @@ enum class head_marking : std::uint8_t {
   always, ///< this shows that the bucket accepts writes, and that the owner is running
 };
 
-struct ownership_question {
+struct ownership_request {
   std::uint64_t known_epoch = 0; ///< the log's
   bool may_acquire = false;
   head_marking marking{};
@@ -28,6 +28,6 @@ struct ownership_question {
 
 /// Returns the epoch, which is at least the known one; 0: nobody has acquired the prefix yet. not_authorized: somebody
 /// else owns it. configuration: also if this is not the server on which the log's epoch was acquired.
-result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_question& asked);
+result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_request& asked);
 
 } // namespace signet::storage

@@ -110,7 +110,7 @@ void note_damage(const storage_failure& why) {
     append_note(what.data(), std::min(what.size(), what.find(". Next: "))); // this process does it
 }
 
-bool begins_anew() { return prepared && noted; }
+bool will_restart() { return prepared && noted; }
 
 void rebuild_store() {
   if (prepared) {

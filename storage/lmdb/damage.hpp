@@ -1,11 +1,10 @@
 #pragma once
-// DAMAGE: what a process does that finds something else in its store than was written there.
+// DAMAGE: how a process reacts to corruption in its store.
 //
-// The problem: a row that fails its check, or a page that leads LMDB astray, may be met by any thread at any moment,
-// also as a signal. Nothing of it may be handed out, and nobody may go on with what was read around it. The idea: who
-// meets it leaves a line in DATA/damaged, and the process begins anew in place: the same process id, so it does not
-// matter whether anybody would start it again. What to do about the store is decided at that start, when nobody reads
-// it (actors/healing). A process that was not prepared for it ends with exit code 71, as after a disk that failed.
+// Any thread may hit a row that fails its check or a corrupt LMDB page at any time, possibly as a signal. Neither that
+// data nor data read near it may be used. The thread appends a line to DATA/damaged, and the process restarts in place
+// with the same process id, so no supervisor is needed. The repair is chosen during that start, while the store has no
+// readers (actors/healing). A process that has not enabled this exits with code 71, as after a disk failure.
 
 #include "storage/lmdb/environment.hpp"
 
@@ -18,20 +17,20 @@ namespace signet::storage {
 /// Prepares this process: remembers how it was started. First thing in main, before the environment is changed or
 /// threads run.
 void remember_start(int argc, char** argv);
-/// From now on damage to the store in this directory begins the process anew. Before threads are started; after
-/// remember_start().
+/// Makes damage to the store in this directory restart the process. Call after remember_start() and before any thread
+/// is started.
 void rebuild_on_damage(const std::filesystem::path& data_directory);
 
 /// Whether this is damage, and not a disk that is full or refuses to write.
 bool is_damage(ec code);
 /// To be called by whoever catches a storage_failure and ends the process for it. Any thread.
 void note_damage(const storage_failure& why);
-/// Whether leave_process() will begin this process anew.
-bool begins_anew();
-/// Ends this process: begins it anew if damage was noted, else with this exit code. Nothing is tidied up, no destructor
-/// runs. Safe in a signal handler.
+/// Whether leave_process() will restart this process.
+bool will_restart();
+/// Restarts this process if damage was recorded, and otherwise exits with `code`. Runs no cleanup and no destructors.
+/// Safe in a signal handler.
 [[noreturn]] void leave_process(int code);
-/// Begins this process anew without a note. Returns only if it was not prepared.
+/// Restarts this process without recording damage. Returns only if restarting was not enabled.
 void rebuild_store();
 /// leave_process() from a signal handler, or from inside LMDB: `what` was met. Allocates nothing.
 [[noreturn]] void leave_damaged(const char* what, int code);

@@ -76,7 +76,7 @@ result<descriptor> lock_for_writing(const fs::path& directory);
 result<env_ptr> open_env(const environment_options& options, const fs::path& path, unsigned flags, std::size_t tables);
 /// Opens every table in one transaction; creates those that are missing when `create`.
 status open_tables(MDB_env* env, std::span<const table_ref> tables, bool create, handles& out);
-/// Nothing: its rows stand in the clear.
+/// Returns nullopt if the rows are not encrypted.
 result<std::optional<bytes>> find_mark(MDB_env* env);
 status check_key(MDB_env* env, const environment_options& options);
 /// Makes a complete, empty data file under another name, and then gives it its own. A crash before the rename leaves

@@ -9,10 +9,9 @@
 //   table ended_keys              commit u64 → slots whose rows that commit took away
 //   "next row key", main table    the first slot that is not used
 //
-// A key encrypts one row, once. Blocks are changed only in place, past LMDB: ended keys become zeros when no reader
-// sees their rows any more, and after a transaction that did not commit the unused ones are drawn anew. Keys that stay
-// are written as they were, so a torn write harms none. The commit that follows syncs the file before it says that this
-// was done.
+// A key encrypts one row, once. Blocks are changed only in place, bypassing LMDB: ended keys are zeroed once no reader
+// can see their rows, and unused keys are regenerated after a transaction that did not commit. Other keys are rewritten
+// unchanged, so a torn write cannot damage them. The next commit syncs the file before it records that this was done.
 #include "messages/bytes.hpp"
 
 #include <functional>

@@ -36,15 +36,32 @@ std::size_t memory_of(const verified_batch& batch) { return batch.serialised().s
 
 void proven_batches::keep(std::shared_ptr<const verified_batch> batch) {
   const auto raw = batch->serialised();
-  if (contains(raw))
+  const std::lock_guard lock{mutex_};
+  if (places_.contains(as_text(raw)))
     return;
   size_bytes_ += memory_of(*batch);
   places_.emplace(as_text(raw), order_.insert(order_.end(), std::move(batch)));
   while (size_bytes_ > bytes_max_)
-    (void)take(order_.front()->serialised());
+    (void)remove(order_.front()->serialised());
+}
+
+std::size_t proven_batches::size() const {
+  const std::lock_guard lock{mutex_};
+  return order_.size();
+}
+
+std::shared_ptr<const verified_batch> proven_batches::find(bytes_view batch) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = places_.find(as_text(batch));
+  return found == places_.end() ? nullptr : *found->second;
 }
 
 std::shared_ptr<const verified_batch> proven_batches::take(bytes_view batch) {
+  const std::lock_guard lock{mutex_};
+  return remove(batch);
+}
+
+std::shared_ptr<const verified_batch> proven_batches::remove(bytes_view batch) {
   const auto found = places_.find(as_text(batch));
   if (found == places_.end())
     return nullptr;

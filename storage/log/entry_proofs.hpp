@@ -18,22 +18,28 @@
 
 #include <list>
 #include <map>
+#include <mutex>
 
 namespace signet::storage {
 
 /// Batches that this process has opened and verified, from then until they are applied: whoever meets the same bytes again need not parse,
-/// hash or verify them. What is never applied goes when there is no room, the oldest first. One thread.
+/// hash or verify them. What is never applied goes when there is no room, the oldest first. Thread-safe.
 class proven_batches {
 public:
   explicit proven_batches(std::size_t bytes_max = 16U << 20) : bytes_max_{bytes_max} {}
 
   void keep(std::shared_ptr<const verified_batch> batch);
-  bool contains(bytes_view batch) const { return places_.contains(as_text(batch)); }
+  bool contains(bytes_view batch) const { return find(batch) != nullptr; }
   /// Null: these bytes are not known.
+  std::shared_ptr<const verified_batch> find(bytes_view batch) const;
+  /// The same, and forgets them.
   std::shared_ptr<const verified_batch> take(bytes_view batch);
-  std::size_t size() const { return order_.size(); }
+  std::size_t size() const;
 
 private:
+  std::shared_ptr<const verified_batch> remove(bytes_view batch);
+
+  mutable std::mutex mutex_;
   using batch_list = std::list<std::shared_ptr<const verified_batch>>;
   std::size_t bytes_max_, size_bytes_ = 0;
   batch_list order_;

@@ -32,7 +32,7 @@ bool knows_time(const read_txn& txn, wall_ms after, wall_ms until) {
     return false;
   const auto end = value(event_log::find_head(txn).index) + 1;
   auto from = value(*first), to = end;
-  while (from < to) { // the first entry behind `after` stands in [from, to], or nowhere
+  while (from < to) { // the first entry later than `after`, if any, is in [from, to]
     const auto middle = from + (to - from) / 2;
     const auto found = first_time(txn, middle, to);
     if (found && found->time <= after)

@@ -114,6 +114,10 @@ void write(wire::PeerFrame::Builder out, const raft::timeout_now& from, const di
 
 void write(wire::PeerFrame::Builder out, const consensus& from) {
   std::visit([&](const auto& message) { write(out, message, from.prev_chain); }, from.message);
+  if (out.isAppend())
+    out.getAppend().setIsCommitNotice(from.is_commit_notice);
+  else if (out.isAppendResult())
+    out.getAppendResult().setCommitCanWait(from.commit_can_wait);
 }
 void write(wire::PeerFrame::Builder out, const position_asked&) { out.setPositionAsked(); }
 void write(wire::PeerFrame::Builder out, const position& from) {
@@ -168,6 +172,7 @@ void write(wire::PeerFrame::Builder out, const rolled_back& from) {
   to.setStore(data_of(from.store.view()));
   to.setTermSeen(value(from.term_seen));
   to.setIndexSeen(value(from.index_seen));
+  to.setKnowsAnotherStore(from.knows_another_store);
 }
 void write(wire::PeerFrame::Builder out, const proposals& from) {
   auto list = out.initProposals(static_cast<capnp::uint>(from.list.size()));
@@ -344,12 +349,12 @@ consensus read(wire::PeerAppend::Reader from, field_reader& fields) {
       return {};
     least = out.entries.back().term;
   }
-  return {std::move(out), prev_chain};
+  return {std::move(out), prev_chain, from.getIsCommitNotice()};
 }
 consensus read(wire::PeerAppendResult::Reader from, field_reader& fields) {
   return {raft::append_entries_result{fields.some_term(from.getTerm()), fields.index(from.getRejected()),
                                       fields.index(from.getLastIndex())},
-          {}};
+          {}, false, from.getCommitCanWait()};
 }
 consensus read(wire::PeerVote::Reader from, field_reader& fields) {
   raft::request_vote out;
@@ -414,7 +419,7 @@ checkpoint read(wire::PeerCheckpoint::Reader from, field_reader& fields) {
   return out;
 }
 rolled_back read(wire::PeerRolledBack::Reader from, field_reader& fields) {
-  return {fields.id<store_id>(from.getStore()), fields.term(from.getTermSeen()), fields.index(from.getIndexSeen())};
+  return {fields.id<store_id>(from.getStore()), fields.term(from.getTermSeen()), fields.index(from.getIndexSeen()), from.getKnowsAnotherStore()};
 }
 
 proposals read(capnp::List<wire::PeerProposal>::Reader from, field_reader& fields) {

@@ -54,6 +54,11 @@ struct consensus {
   /// append_entries with prev_index > 0: hash of the sender's log record at prev_index (event_log's chain). A receiver
   /// that holds the same (prev_index, prev_term) under another hash has found a divergence. Zero: not told.
   digest prev_chain;
+  /// Two hints, which releases before 0.4.0 ignore and never set.
+  /// append_entries: it only announces the commit index, and needs no answer if it is accepted.
+  bool is_commit_notice = false;
+  /// append_entries_result: nobody at the sender waits to learn that its entries are committed.
+  bool commit_can_wait = false;
 };
 
 // ---- where a node stands ---------------------------------------------------------------------------------------------
@@ -108,6 +113,7 @@ struct rolled_back {
   store_id store;  ///< of the receiver, as it told it; a receiver with another one ignores this
   signet::term term_seen{};
   log_index index_seen{};
+  bool knows_another_store = false;  ///< under the same server id, as after a restore; 0.3.0 does not say so
   bool operator==(const rolled_back&) const = default;
 };
 

@@ -64,7 +64,8 @@ member_judgement member_memory::judge(const std::string& node, raft::server_id i
   auto& who = found->second;
   auto& row = who.row;
   const auto refuse = [&](member_verdict verdict, std::string why) {
-    return member_judgement{verdict, {where.store, row.term, std::max(row.promised, row.committed)},
+    const bool knows_another = verdict == member_verdict::rolled_back && where.store != row.store;
+    return member_judgement{verdict, {where.store, row.term, std::max(row.promised, row.committed), knows_another},
                             "node " + node + ": " + std::move(why)};
   };
 
@@ -74,7 +75,8 @@ member_judgement member_memory::judge(const std::string& node, raft::server_id i
                     "it has returned with a store that was already replaced: a copy, or the old disk");
     if (id != raft::server_id{} && value(id) == row.server_id)
       return refuse(member_verdict::rolled_back, "another store claims server id " + to_string(id) +
-                                                   ", which belongs to the store that was lost");
+                                                   ", which belongs to the store that was lost. If the cluster was restored, each "
+                                                   "side may have acknowledged writes that the other lacks; read the log of that node");
     // It was recovered: the store before it never counts again.
     auto older = std::move(row.older_stores);
     older.push_back(row.store);

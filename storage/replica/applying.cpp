@@ -11,6 +11,8 @@ using raft::entry_type;
 
 namespace {
 
+/// How much one transaction applies of what was durable before: a long replay must not become one huge transaction.
+constexpr std::uint64_t replayed_per_transaction_max = 4'096;
 constexpr std::size_t results_remembered_max = 4'096;
 constexpr std::size_t state_hashes_remembered_max = 16'384;
 
@@ -22,20 +24,30 @@ log_index replica_store::state::apply_target() const {
   return std::min(core->commit_index(), head.index);
 }
 
+void replica_store::state::apply_up_to(write_txn& to, log_index target) {
+  const bool offers = may_offer(target);
+  new_positions positions;
+  for (std::uint64_t i = 0; i < replayed_per_transaction_max && applied.index < target; ++i) {
+    if (offers)
+      note_inboxes(to, next(applied.index), positions);
+    apply_next(to);
+  }
+  if (!early_answers.empty())
+    hand_out_early();
+  offer(to, applied.index, positions);
+}
+
 void replica_store::state::apply_next(write_txn& to) {
   SIGNET_FAILPOINT("before_apply");
   to.forget_rows();
   auto index = next(applied.index);
   raft::entry copied;
   const raft::entry* e = nullptr;
-  if (!fresh.empty() && index >= fresh_first && value(index) - value(fresh_first) < fresh.size()) {
-    e = &fresh[value(index) - value(fresh_first)];
+  if (const auto* kept = tail.find(index)) {
+    e = &kept->entry;
   } else {
-    auto found = event_log::find(to, index);
-    if (!found)
-      stop(ec::corrupt, "log record " + to_string(index) + " is missing");
     // Applying writes, and a write may move what the map shows.
-    copied = {found->term, static_cast<entry_type>(found->type), to_bytes(found->payload)};
+    copied = entry_at(to, index);
     e = &copied;
   }
   entry_result outcome;
@@ -59,7 +71,7 @@ void replica_store::state::apply_next(write_txn& to) {
       put_members(to, index, e->payload);
   }
   applied.index = index;
-  applied_term = e->term;
+  const bool begins_term = std::exchange(applied_term, e->term) < e->term;
   state_hashes.emplace_back(index, apply.state_hash());
   if (state_hashes.size() > state_hashes_remembered_max)
     state_hashes.pop_front();
@@ -74,6 +86,14 @@ void replica_store::state::apply_next(write_txn& to) {
       answer(proposal.ticket, proposal.size_bytes, outcome);
   }
   waiting.erase(first, last);
+  // No entry of an earlier term can follow this one, so its proposer need not wait until the log reaches its index.
+  if (begins_term && !SIGNET_BUG("ANSWER_BY_INDEX"))
+    std::erase_if(waiting, [&](const auto& each) {
+      const auto& proposal = each.second;
+      if (proposal.term < applied_term)
+        answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "a later term has begun before its index"));
+      return proposal.term < applied_term;
+    });
   SIGNET_FAILPOINT("after_apply");
   if (results_remembered) {
     outcome.index = index;

@@ -1,30 +1,13 @@
-// Answers that do not wait for the commit of their effects: see docs/decisions/0036-acknowledge-after-one-commit.md.
+// Answers and deliveries that do not wait for the commit of their effects: see decisions 0036 and 0047.
 
 #include "messages/entries/entry_reader.hpp"
 #include "storage/replica/state.hpp"
+#include "storage/views/read.hpp"
 
 namespace signet::storage {
 
-namespace {
-
-/// A trial repeats the work of apply. Above these amounts that costs more than the commit that it saves.
-constexpr std::uint64_t trial_entries_max = 16;
-constexpr std::size_t trial_bytes_max = 8U << 10;
-
-/// Applying these kinds changes only rows, and nothing that the replica keeps in memory or that a leader decides on.
-bool is_plain_traffic(const log_record& record) {
-  if (record.type != static_cast<std::uint8_t>(raft::entry_type::command))
-    return false;
-  const auto kind = static_cast<entry_kind>(entry_kind_number(record.payload).value_or(0));
-  return kind == entry_kind::batch_accepted || kind == entry_kind::cursors_advanced ||
-         kind == entry_kind::tree_head_signed;
-}
-
-} // namespace
-
 bool replica_store::state::may_answer_early(log_index index, const entry_result& outcome) const {
-  const bool is_durable_here = fresh.empty() || index < fresh_first;
-  return options.early_answers && !core->sole_voter() && is_durable_here &&
+  return options.early_answers && !core->sole_voter() && is_durable_here(index) &&
          outcome.kind == entry_kind::batch_accepted && outcome.all_good();
 }
 
@@ -35,53 +18,56 @@ void replica_store::state::answer_early(log_index index, const waiting_proposal&
   early_answers.push_back({proposal.ticket, outcome});
 }
 
-bool replica_store::state::may_be_delayed(log_index target) const {
-  if (!options.early_answers || core->sole_voter() || late || value(target) - value(applied.index) > trial_entries_max)
-    return false;
-  const auto from = env->read();
-  std::size_t size_bytes = 0;
-  for (auto index = next(applied.index); index <= target; index = next(index)) {
-    const auto record = event_log::find(from, index);
-    if (!record || !is_plain_traffic(*record))
-      return false;
-    size_bytes += record->payload.size();
-    if (size_bytes > trial_bytes_max)
-      return false;
-  }
-  return true;
+bool replica_store::state::may_offer(log_index target) {
+  return options.readers && target > applied.index && is_durable_here(target) && has_plain_tail() && is_small(target);
 }
 
-bool replica_store::state::delays_apply(steady_ms now, log_index target) {
-  if (!may_be_delayed(target)) {
-    delay.cancel();
-    return false;
+void replica_store::state::note_inboxes(const read_txn& before, log_index index, new_positions& out) {
+  if (!options.readers || index <= offered)
+    return;
+  for (const auto& who : recipients_at(index))
+    if (!out.contains(who) && options.readers->contains(who))
+      out.emplace(who, next(read_inbox_head(before, who)));
+}
+
+void replica_store::state::offer(const read_txn& effects, log_index index, const new_positions& positions) {
+  offered = std::max(offered, index);
+  for (const auto& [who, first] : positions) {
+    promised = std::max(promised, index);
+    options.readers->offer(effects, index, who, first);
+    SIGNET_FAILPOINT("after_delivery_before_apply");
   }
-  if (!delay.should_wait(now))
-    return false;
-  if (answer_by_trial(target))
-    return true;
-  delay.cancel();
-  return false;
 }
 
 /// Apply is deterministic, so a transaction that is then aborted gives the same results as the one that is committed.
-bool replica_store::state::answer_by_trial(log_index target) {
-  if (waiting.empty() || waiting.begin()->first > target)
-    return true;
+bool replica_store::state::run_trial(log_index target) {
   hand_out_early(); // followers should not wait for this work
   auto trial = env->write();
-  for (auto index = next(applied.index); !waiting.empty() && waiting.begin()->first <= target; index = next(index)) {
-    const auto record = event_log::find(trial, index).value();
-    const auto payload = to_bytes(record.payload);
-    const auto verified = proven.take(batch_in_entry(payload));
-    const auto outcome = apply.apply(trial, index, payload, verified.get());
-    if (verified)
-      proven.keep(verified);
-    for (auto each = waiting.begin(); each != waiting.end() && each->first == index; each = waiting.erase(each)) {
-      if (each->second.term != record.term || !may_answer_early(index, outcome))
-        return false;
-      answer_early(index, each->second, outcome);
+  new_positions positions;
+  for (auto index = next(applied.index); index <= target; index = next(index)) {
+    const auto& entry = tail.find(index)->entry;
+    const bool is_committed = index <= core->commit_index();
+    if (is_committed || SIGNET_BUG("DELIVER_UNCOMMITTED"))
+      note_inboxes(trial, index, positions);
+    const auto outcome = apply.apply(trial, index, entry.payload, proven.find(batch_in_entry(entry.payload)).get());
+    if ((is_committed || SIGNET_BUG("ACK_UNCOMMITTED")) && !answer_from_trial(entry.term, outcome))
+      return false;
+  }
+  hand_out_early();
+  offer(trial, target, positions);
+  return true;
+}
+
+bool replica_store::state::answer_from_trial(signet::term of_entry, const entry_result& outcome) {
+  for (auto [each, end] = waiting.equal_range(outcome.index); each != end;) {
+    if (each->second.from == proposer::peer) {
+      ++each;
+      continue;
     }
+    if (each->second.term != of_entry || !may_answer_early(outcome.index, outcome))
+      return false;
+    answer_early(outcome.index, each->second, outcome);
+    each = waiting.erase(each);
   }
   return true;
 }

@@ -22,6 +22,8 @@ constexpr std::uint64_t last_parts = 16;
 constexpr std::uint64_t routine_parts = 4;
 /// Below it nothing is written but terms and votes, a few pages each, however small the map is.
 constexpr std::uint64_t last_bytes = 128ULL << 10;
+/// Applying even one entry copies pages of every table that it changes, and a bot's commit changes dozens.
+constexpr std::uint64_t apply_bytes = 3 * last_bytes;
 /// What an entry takes with its effects, when many of them fall on pages of their own. Generous: the next turn measures
 /// again.
 constexpr std::uint64_t bytes_of_entry = 16ULL << 10, bytes_of_payload_byte = 16;
@@ -31,7 +33,7 @@ bool is_routine(bytes_view entry) {
   return properties_of(static_cast<entry_kind>(entry_kind_number(entry).value_or(0))).priority == write_priority::low;
 }
 
-/// Letting go takes room before it gives any: records are written anew, and one of them may be as large as records get.
+/// Redaction needs space before it frees any: it rewrites records, and one of them may have the maximum size.
 std::uint64_t bytes_to_redact(bytes_view entry) {
   if (entry_kind_number(entry) != static_cast<std::uint16_t>(entry_kind::forgetting))
     return 0;
@@ -124,10 +126,13 @@ void replica_store::state::keep_what_fits(raft::append_entries& range) {
   range.entries.resize(fit);
 }
 
-bool replica_store::state::may_apply() {
+/// The disk may have filled since the entries were appended. The next turn measures again, and continues.
+log_index replica_store::state::apply_limit() {
   const auto& found = measured();
-  return core->sole_voter() ||
-         std::min(found.disk_free_bytes, above(found.map_bytes, found.map_used_bytes)) >= last_bytes;
+  const bool has_space =
+      found.disk_free_bytes >= apply_bytes && above(found.map_bytes, found.map_used_bytes) >= last_bytes;
+  const auto entries = has_space ? 1 + (found.disk_free_bytes - apply_bytes) / bytes_of_entry : 0;
+  return log_index{core->sole_voter() ? UINT64_MAX : value(applied.index) + entries};
 }
 
 } // namespace signet::storage

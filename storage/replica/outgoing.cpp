@@ -52,27 +52,34 @@ void replica_store::state::stage_append(const read_txn& from, raft::server_id to
   auto send = [&] { staged_messages.push_back({to, part, chain}); };
   for (std::uint64_t i = 1; i <= whole.fill_count; ++i) {
     auto index = log_index{value(whole.prev_index) + i};
-    auto found = event_log::find(from, index);
-    if (!found)
-      stop(ec::corrupt, "log record " + to_string(index) + " is missing");
     if (window_bytes >= options.window_bytes_max) {
       ask_for_shipment(to, log_index{value(whole.prev_index) + whole.fill_count});
       break;
     }
-    window_bytes += found->payload.size();
+    auto entry = entry_at(from, index);
+    window_bytes += entry.payload.size();
     if (part.entries.size() == peer::items_max ||
-        (!part.entries.empty() && size_bytes + found->payload.size() > options.append_bytes_max)) {
+        (!part.entries.empty() && size_bytes + entry.payload.size() > options.append_bytes_max)) {
       send();
       part.prev_index = log_index{value(index) - 1};
       part.prev_term = part.entries.back().term;
-      chain = found->previous;
+      chain = chain_at(from, part.prev_index);
       part.entries.clear();
       size_bytes = 0;
     }
-    size_bytes += found->payload.size();
-    part.entries.push_back({found->term, static_cast<entry_type>(found->type), to_bytes(found->payload)});
+    size_bytes += entry.payload.size();
+    part.entries.push_back(std::move(entry));
   }
   send();
+}
+
+raft::entry replica_store::state::entry_at(const read_txn& from, log_index index) {
+  if (const auto* kept = tail.find(index))
+    return kept->entry;
+  const auto found = event_log::find(from, index);
+  if (!found)
+    stop(ec::corrupt, "log record " + to_string(index) + " is missing");
+  return {found->term, static_cast<entry_type>(found->type), to_bytes(found->payload)};
 }
 
 digest replica_store::state::chain_at(const read_txn& from, log_index index) const {

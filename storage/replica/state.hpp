@@ -7,7 +7,7 @@
 #include "storage/snapshot/cleanup.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/replica/apply_delay.hpp"
+#include "storage/replica/log_tail.hpp"
 #include "storage/replica/store.hpp"
 #include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
@@ -43,10 +43,11 @@ struct replica_store::state {
   std::optional<level_ahead> rises;
   bool founding_sent = false;  ///< in this leadership
 
-  /// The open transaction of this turn, and the entries appended in it.
+  log_tail tail;
+  /// The open transaction of this turn, and the first entry appended in it.
   std::optional<write_txn> txn;
-  log_index fresh_first{};
-  std::vector<raft::entry> fresh;
+  std::optional<log_index> fresh_first;
+  bool is_durable_here(log_index index) const { return !fresh_first || index < *fresh_first; }
   raft::write_number written{};
   /// Held back until the commit.
   std::vector<proposal_answer> staged_answers;
@@ -55,18 +56,23 @@ struct replica_store::state {
   std::vector<proposal_answer> early_answers;  ///< not held back
   early_handler hand_early;         ///< of this turn
   log_index promised{};             ///< see replica_store::promised
-  apply_delay delay;
+  std::vector<appended_proposal> early_places;  ///< of the proposals of peers
+  log_index offered{};              ///< local readers have been offered their messages up to here
+  std::optional<steady_ms> delayed_since;  ///< committed entries wait to be applied
+  bool is_apply_requested = false;  ///< for the next turn
   /// Only with the bugs ACK_EARLY and ELECT_UNPERSISTED: a transaction that is committed too late.
   std::optional<write_txn> late;
 
   struct queued_proposal {
     proposal_ticket ticket{};
     bytes entry;
+    proposer from = proposer::local;
   };
   struct waiting_proposal {
     proposal_ticket ticket{};
     signet::term term{};
     std::size_t size_bytes = 0;
+    proposer from = proposer::local;
   };
   std::deque<queued_proposal> queue;
   std::multimap<log_index, waiting_proposal> waiting;
@@ -79,7 +85,11 @@ struct replica_store::state {
   std::deque<entry_result> recent;
   std::uint64_t tickets = 0;
   std::size_t in_flight_bytes = 0;
-  std::deque<raft::incoming> inbox;
+  struct received_message {
+    raft::incoming message;
+    bool is_commit_notice = false;
+  };
+  std::deque<received_message> inbox;
 
   /// What happened outside a turn: part of the next turn's result.
   turn_result carried;
@@ -87,7 +97,7 @@ struct replica_store::state {
   std::uint64_t taken_bytes = 0;    ///< what entries of peers may take of it
   std::uint64_t missing_bytes = 0;  ///< so much would have to be free for the next entry of a peer; 0: it has room
   steady_ms keys_looked_at{};
-  room_of_majority majority;
+  majority_free_space majority;
 
   /// A failure of the disk, or of this program: see replica_store.hpp.
   [[noreturn]] static void stop(ec code, std::string why) { throw storage_failure(code, std::move(why)); }
@@ -147,7 +157,7 @@ struct replica_store::state {
   status may_propose(bytes_view entry, bool from_reserve, bool leading);
   /// Of the entries that a peer sends; the others are as good as lost on the way.
   void keep_what_fits(raft::append_entries& range);
-  bool may_apply();
+  log_index apply_limit();  ///< the last entry whose effects this turn has space for
 
   // -- messages for peers (outgoing.cpp) --------------------------------------------------------------------------------
   void stage(raft::outgoing&& message);
@@ -155,6 +165,7 @@ struct replica_store::state {
   /// Fills in the entries from the log as it stands now. Several messages when their bytes are too many for one: each
   /// follows the one before, and one that is lost makes the follower refuse those behind it.
   void stage_append(const read_txn& from, raft::server_id to, raft::append_entries whole);
+  raft::entry entry_at(const read_txn& from, log_index index);
   /// Hash of the log record at `index`; zero if it does not stand here.
   digest chain_at(const read_txn& from, log_index index) const;
 
@@ -162,16 +173,34 @@ struct replica_store::state {
   /// A sole voter's entries are committed by the very transaction that makes them durable.
   log_index apply_target() const;
   void apply_next(write_txn& to);
+  /// As far as one transaction may go. Early answers and deliveries leave at its end.
+  void apply_up_to(write_txn& to, log_index target);
   void answer(proposal_ticket ticket, std::size_t size_bytes, result<entry_result> outcome);
 
   // -- answers before the commit that applies (early_answers.cpp) --------------------------------------------------------
   bool may_answer_early(log_index index, const entry_result& outcome) const;
   void answer_early(log_index index, const waiting_proposal& proposal, const entry_result& outcome);
-  bool may_be_delayed(log_index target) const;
-  /// Whether the entries up to `target` wait for the next append. If so, their proposers have been answered.
+  /// The first new position in the inbox of each local reader.
+  using new_positions = std::map<permalink, inbox_position>;
+  bool may_offer(log_index target);
+  void note_inboxes(const read_txn& before, log_index index, new_positions& out);
+  void offer(const read_txn& effects, log_index index, const new_positions& positions);
+  /// Serves proposers and readers from a transaction that is aborted. False: a proposer needs the entries applied.
+  bool run_trial(log_index target);
+  bool answer_from_trial(signet::term of_entry, const entry_result& outcome);
+
+  // -- when to apply (delayed_apply.cpp) --------------------------------------------------------------------------------
+  /// What somebody on this node waits for: nothing, results that a trial can give, or rows in the store.
+  enum class demand : std::uint8_t { none, results, store };
+  demand demand_up_to(log_index target);
+  /// Whether the entries up to `target` stay unapplied in this turn. If so, their proposers and readers have been served.
   bool delays_apply(steady_ms now, log_index target);
-  /// False: some proposer has to wait until they are applied.
-  bool answer_by_trial(log_index target);
+  bool has_plain_tail() const;
+  /// These four require has_plain_tail().
+  bool is_small(log_index target);
+  const std::vector<permalink>& recipients_at(log_index index);
+  demand demand_of_proposers(log_index target);
+  demand demand_of_recipients(log_index target);
 
   // -- opening (opening.cpp) --------------------------------------------------------------------------------------------
   /// Nothing: a joining store, which takes no part in consensus yet.

@@ -63,7 +63,7 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
   return check_writable(entry, s.level);
 }
 
-result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reserve) {
+result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reserve, proposer from) {
   auto& s = *state_;
   if (!s.core)
     return fail(ec::not_leader, "this node has not been added to the cluster yet");
@@ -74,7 +74,7 @@ result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reser
     return tl::make_unexpected(good.error());
   auto ticket = proposal_ticket{++s.tickets};
   s.in_flight_bytes += copy.size();
-  s.queue.push_back({ticket, std::move(copy)});
+  s.queue.push_back({ticket, std::move(copy), from});
   return ticket;
 }
 
@@ -104,9 +104,16 @@ void replica_store::remember_results(bool on) {
     state_->recent.clear();
 }
 
-void replica_store::receive(raft::incoming message) {
+void replica_store::receive(raft::incoming message, bool is_commit_notice) {
   if (state_->core)
-    state_->inbox.push_back(std::move(message));
+    state_->inbox.push_back({std::move(message), is_commit_notice});
+}
+
+void replica_store::request_apply() { state_->is_apply_requested = true; }
+
+bool replica_store::has_demand() const {
+  auto& s = *state_;
+  return s.applied.index < s.head.index && s.demand_up_to(s.head.index) != state::demand::none;
 }
 
 turn_result replica_store::turn(steady_ms now, wall_ms wall, early_handler early) {
@@ -136,7 +143,7 @@ steady_ms replica_store::next_timeout() const {
   if (!s.core)
     return never;
   const auto maintenance = s.has_maintenance() ? s.maintenance_due.value_or(steady_ms{}) : never;
-  return std::min({s.core->next_timeout(), maintenance, s.delay.due().value_or(never)});
+  return std::min({s.core->next_timeout(), maintenance, s.delayed_since ? *s.delayed_since + apply_delay_ms : never});
 }
 bool replica_store::work_queued() const {
   return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_maintenance() && !state_->maintenance_due);
@@ -164,6 +171,11 @@ log_end replica_store::end_of_log() const {
 }
 
 std::optional<replica_store::record_in_log> replica_store::find_record(log_index index) const {
+  const auto& head = state_->head;
+  if (index > head.index)
+    return std::nullopt;
+  if (index == head.index && index != log_index{} && !state_->txn)
+    return record_in_log{head.term, head.hash};
   auto from = state_->env->read();
   auto found = event_log::find(from, index);
   if (!found)
@@ -213,7 +225,7 @@ std::optional<peer::checkpoint> replica_store::checkpoint_at(log_index index) co
 }
 
 peer::room replica_store::room() const { return state_->room(); }
-void replica_store::note_majority(room_of_majority what) { state_->majority = std::move(what); }
+void replica_store::note_majority(majority_free_space what) { state_->majority = std::move(what); }
 void replica_store::ship_to(std::vector<raft::server_id> members) { state_->shipped_to = std::move(members); }
 void replica_store::with_commits(std::function<void(write_txn&)> also) { state_->also_write = std::move(also); }
 

@@ -26,6 +26,7 @@
 #include "storage/peer/log_shipper.hpp"
 #include "storage/raft/core.hpp"
 #include "storage/apply/apply.hpp"
+#include "storage/replica/local_readers.hpp"
 #include "storage/views/member_orders.hpp"
 
 #include <functional>
@@ -39,6 +40,9 @@ struct founding {
   cluster_id cluster;
   raft::configuration members;
 };
+
+/// The longest time for which a committed entry stays unapplied while nobody on this node waits for it.
+inline constexpr std::uint64_t apply_delay_ms = 30;
 
 struct replica_options {
   std::filesystem::path directory;
@@ -65,9 +69,11 @@ struct replica_options {
   std::size_t append_bytes_max = peer::payload_bytes_max;
   /// Payloads that consensus sends to one member at once. A member that lacks more gets the log in ranges.
   std::size_t window_bytes_max = 12U << 20;
-  /// With several voters, answer an accepted batch as soon as it is committed, and let the next append share the
-  /// transaction that applies it (decision 0036). The caller must make its clients' reads wait for `promised`.
+  /// With several voters, answer an accepted batch as soon as it is committed, and apply it only on demand or with
+  /// a later append (decisions 0036 and 0047). The caller must make its clients' reads wait for `promised`.
   bool early_answers = false;
+  /// With early_answers, these are offered their messages at the same time. May be null.
+  std::shared_ptr<local_readers> readers = nullptr;
   /// Proposals are refused with ec::disk_full while less than the larger of both is free; those from the reserve are
   /// refused below a sixteenth of it.
   std::uint64_t reserve_bytes = 256ULL << 20;
@@ -84,12 +90,22 @@ environment_options environment_options_of(const replica_options& from);
 /// Names a proposal until it is answered: 1, 2, 3… in this process.
 enum class proposal_ticket : std::uint64_t {};
 
+/// A peer learns only where its proposal stands, so it does not wait until the entry is applied here.
+enum class proposer : std::uint8_t { local, peer };
+
 struct proposal_answer {
   proposal_ticket ticket{};
   /// What apply said, once durable on a majority and applied. Errors: not_leader (nothing happened and never will: it was
   /// not appended, or another entry has taken its place), unknown_outcome (await() only: it happened, but too long ago).
   /// While nobody knows whether an entry of a lost leadership survives, there is no answer: who cannot wait gives up.
   result<entry_result> outcome;
+};
+
+/// Where a proposal stands in the log of a leader.
+struct appended_proposal {
+  proposal_ticket ticket{};
+  log_index index{};
+  signet::term term{};
 };
 
 /// A message for a peer, entries filled in; prev_chain as in peer::consensus.
@@ -102,16 +118,10 @@ struct outgoing_message {
 struct early_output {
   std::vector<outgoing_message> messages;
   std::vector<proposal_answer> answers;
+  std::vector<appended_proposal> places;  ///< of the proposals of peers
 };
 /// Called whenever the term and vote are durable and slow work is about to begin, even if there is no output.
 using early_handler = std::function<void(early_output)>;
-
-/// Where a proposal stands in the log of a leader.
-struct appended_proposal {
-  proposal_ticket ticket{};
-  log_index index{};
-  signet::term term{};
-};
 
 /// How far the log and the state go; all of it is durable.
 struct log_end {
@@ -151,7 +161,7 @@ struct replica_status {
 };
 
 /// What the members have room for, for the leader's answers to proposals.
-struct room_of_majority {
+struct majority_free_space {
   bool of_several = false;              ///< there are other voters
   peer::room room = peer::room::fine;   ///< a majority of the voters has so much room, or more
   std::string short_of;                 ///< who has less, in words; empty if fine
@@ -196,7 +206,7 @@ public:
   /// Queues a serialised LogEntry (messages/entries/entries.hpp); the next turns take it. Its timeMs is set here.
   /// overloaded, disk_full, malformed, wrong_format (its kind is above the level of the log): nothing was queued. `from_reserve`: cursor advances, closings, security events,
   /// which go on while the disk is low, because they are small or make room.
-  result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false);
+  result<proposal_ticket> propose(bytes_view entry, bool from_reserve = false, proposer from = proposer::local);
   /// Whoever verifies a batch on its way into the log leaves it here, for all who come after, and for apply.
   proven_batches& proven();
   /// What propose() would say of it now. Not `leading`: the leader judges; only a node that takes no entries says so itself.
@@ -206,8 +216,12 @@ public:
   proposal_ticket await(log_index index, term at);
   /// Whether to keep what apply says, for await() calls that come after it: the last few thousand entries.
   void remember_results(bool on);
-  /// Queues what a peer sent. A joining store drops it.
-  void receive(raft::incoming message);
+  /// Queues what a peer sent. A joining store drops it. See peer::consensus for `is_commit_notice`.
+  void receive(raft::incoming message, bool is_commit_notice = false);
+  /// The next turn applies everything that is committed.
+  void request_apply();
+  /// Whether somebody on this node waits for an entry that is not applied yet.
+  bool has_demand() const;
 
   /// One turn. `now` for elections, `wall` for entry times. Call it when something is queued and at next_timeout().
   turn_result turn(steady_ms now, wall_ms wall, early_handler early = nullptr);
@@ -217,7 +231,7 @@ public:
   /// For readers of any thread. No write transaction but through turn().
   environment& store();
   log_index applied() const;
-  /// The newest entry that was answered before its effects were visible. It is applied within one commit and a few ms.
+  /// The newest committed entry that was answered, offered or delayed before its effects were visible.
   log_index promised() const;
   replica_status picture() const;
   log_end end_of_log() const;
@@ -233,7 +247,7 @@ public:
   std::optional<peer::checkpoint> checkpoint_at(log_index index) const;
   peer::room room() const;
   /// Counts from now on.
-  void note_majority(room_of_majority what);
+  void note_majority(majority_free_space what);
   /// Members to whom the log is shipped: what consensus sends them carries no entries, which would only arrive twice.
   void ship_to(std::vector<raft::server_id> members);
   /// Whatever else shall be durable with the next transaction; called in each, just before its commit.

@@ -11,12 +11,16 @@ using raft::entry_type;
 
 namespace {
 
-/// How much one transaction applies of what was durable before: a long replay must not become one huge transaction.
-constexpr std::uint64_t replayed_per_transaction_max = 4'096;
+constexpr std::size_t tail_bytes_max = 4U << 20;
 constexpr std::size_t messages_per_turn_max = 256;
 
 event_log::new_record record_of(const raft::entry& e) {
   return {e.term, static_cast<std::uint8_t>(e.type), e.payload};
+}
+
+bool is_acceptance(const raft::outgoing& message) {
+  const auto* result = std::get_if<raft::append_entries_result>(&message.body);
+  return result != nullptr && result->rejected == log_index{};
 }
 
 } // namespace
@@ -71,12 +75,11 @@ void replica_store::state::append(raft::update::append added) {
     truncate(to, SIGNET_BUG("TRUNC_COMMITTED") ? std::min(added.first, core->commit_index()) : added.first);
   if (added.first != next(head.index))
     stop(ec::internal, "entries from " + to_string(added.first) + " behind index " + to_string(head.index));
-  if (fresh.empty())
-    fresh_first = added.first;
+  fresh_first = std::min(added.first, fresh_first.value_or(added.first));
   for (auto& e : added.entries) {
     head = event_log::append(to, head, record_of(e));
     note_level(head.index, e.type, e.payload);
-    fresh.push_back(std::move(e));
+    tail.append(head.index, std::move(e));
   }
 }
 
@@ -85,11 +88,7 @@ void replica_store::state::truncate(write_txn& to, log_index from) {
   head = event_log::truncate(to, from);
   if (rises && rises->index >= from)
     rises.reset();
-  if (!fresh.empty()) {
-    auto keep = from > fresh_first ? value(from) - value(fresh_first) : 0;
-    if (keep < fresh.size())
-      fresh.resize(keep);
-  }
+  tail.truncate(from);
   SIGNET_FAILPOINT("truncate_after");
 }
 
@@ -114,7 +113,7 @@ void replica_store::state::destroy_ended_keys(steady_ms now) {
 
 void replica_store::state::take_messages(steady_ms now, turn_result& out) {
   for (std::size_t i = 0; i < messages_per_turn_max && !inbox.empty(); ++i) {
-    auto message = std::move(inbox.front());
+    auto [message, is_commit_notice] = std::move(inbox.front());
     inbox.pop_front();
 #ifdef SIGNET_TEST_HOOKS
     if (SIGNET_BUG("SHIP_OVER_NEWER"))
@@ -122,7 +121,10 @@ void replica_store::state::take_messages(steady_ms now, turn_result& out) {
 #endif
     if (auto* range = std::get_if<raft::append_entries>(&message.body))
       keep_what_fits(*range);
-    absorb(core->receive(std::move(message), now), out);
+    auto stepped = core->receive(std::move(message), now);
+    if (stepped && is_commit_notice)
+      std::erase_if(stepped->messages, is_acceptance);
+    absorb(std::move(stepped), out);
   }
 }
 
@@ -133,8 +135,10 @@ void replica_store::state::ship_over_newer(const raft::incoming& message) {
       range->prev_index < applied.index || value(range->prev_index) + range->entries.size() >= value(head.index))
     return;
   truncate(writing(), next(range->prev_index));
-  for (const auto& e : range->entries)
+  for (const auto& e : range->entries) {
     head = event_log::append(writing(), head, record_of(e));
+    tail.append(head.index, e);
+  }
 }
 #endif
 
@@ -170,8 +174,10 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
   auto first = stepped ? stepped->entries->first : log_index{};
   for (std::size_t i = 0; stepped && i < taken.size(); ++i) {
     auto index = log_index{value(first) + ours + i};
-    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i]});
+    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i], taken[i].from});
     out.appended.push_back({taken[i].ticket, index, core->current_term()});
+    if (taken[i].from == proposer::peer)
+      early_places.push_back(out.appended.back());
   }
   absorb(std::move(stepped), out);
 }
@@ -183,27 +189,26 @@ bytes replica_store::state::stamped(bytes entry, wall_ms wall) {
 }
 
 void replica_store::state::finish(steady_ms now, turn_result& out) {
+  const auto limit = apply_limit();
   for (;;) {
     // Readers wait for what was promised, so it is applied even if the disk has filled up since.
-    auto target = may_apply() ? apply_target() : std::min(promised, apply_target());
+    auto target = std::min(std::max(limit, promised), apply_target());
     if (applied.index >= target)
-      delay.cancel();
-    if (!txn && (applied.index >= target || delays_apply(now, target)))
+      delayed_since.reset();
+    else if (delays_apply(now, target))
+      target = applied.index;
+    if (!txn && applied.index >= target)
       break;
-    delay.end(!fresh.empty());
     // What waits for no term or vote leaves while this node works: the leader counts itself only when it is done.
     const bool sends_early = !hard_state_pending && !staged_messages.empty();
     hand_out_early();
     auto& to = writing();
     auto stored = applied.index;
-    if (!fresh.empty())
+    if (fresh_first)
       SIGNET_FAILPOINT("after_entries_before_apply");
-    for (std::uint64_t i = 0; i < replayed_per_transaction_max && applied.index < target; ++i)
-      apply_next(to);
+    apply_up_to(to, target);
     if (also_write)
       also_write(to);
-    if (!early_answers.empty())
-      hand_out_early();
     if (hand_early && sends_early)
       SIGNET_FAILPOINT("after_send_before_commit");
     if (hard_state_pending)
@@ -224,7 +229,8 @@ void replica_store::state::finish(steady_ms now, turn_result& out) {
     ++out.commits;
     txn.reset();
     hard_state_pending = false;
-    fresh.clear();
+    fresh_first.reset();
+    tail.trim(applied.index, tail_bytes_max);
     if (applied.index != stored) {
       out.advanced = true;
       applied = late ? read_applied(*late) : read_applied(env->read());
@@ -238,14 +244,15 @@ void replica_store::state::finish(steady_ms now, turn_result& out) {
       absorb(core->snapshot_taken(applied.index, applied_term, now), out);
     }
   }
-  if (SIGNET_BUG("ACK_UNCOMMITTED") && may_be_delayed(head.index))
-    (void)answer_by_trial(head.index);
+  is_apply_requested = false;
+  if ((SIGNET_BUG("ACK_UNCOMMITTED") || SIGNET_BUG("DELIVER_UNCOMMITTED")) && has_plain_tail() && is_small(head.index))
+    (void)run_trial(head.index);
   hand_out(out);
 }
 
 void replica_store::state::hand_out_early() {
   if (hand_early && !hard_state_pending)
-    hand_early({std::exchange(staged_messages, {}), std::exchange(early_answers, {})});
+    hand_early({std::exchange(staged_messages, {}), std::exchange(early_answers, {}), std::exchange(early_places, {})});
 }
 
 void replica_store::state::hand_out(turn_result& out) {
@@ -259,6 +266,7 @@ void replica_store::state::hand_out(turn_result& out) {
     out.answers.push_back(std::move(each));
   for (auto& each : staged_messages)
     out.messages.push_back(std::move(each));
+  early_places.clear();
   staged_answers.clear();
   staged_messages.clear();
   out.applied = applied.index;
@@ -268,6 +276,7 @@ status replica_store::state::step_between_turns(result<raft::update> stepped, st
   if (!stepped && !core->failed())
     return tl::make_unexpected(stepped.error());
   absorb(std::move(stepped), carried);
+  free_space.reset();  // the last turn has written since it measured
   finish(now, carried);
   return {};
 }

@@ -13,6 +13,7 @@
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/pruned.hpp"
+#include "storage/views/push_subscriptions.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/runs.hpp"
@@ -91,9 +92,10 @@ void empty_inbox_again(applying& at, const erasure& what) {
 /// The replicated tables with user content from which erase_person, or the steps that it starts, delete a person's
 /// rows.
 template <class Table>
-constexpr bool is_reached_by_erasure = is_listed<Table>(
-    table_list<table::identity_versions, table::security_events, table::dead_letters, table::conversations,
-               table::bot_states, table::bot_timers, table::mail, table::actor_rows, table::file_keys>{});
+constexpr bool is_reached_by_erasure =
+    is_listed<Table>(table_list<table::identity_versions, table::security_events, table::dead_letters,
+                                table::conversations, table::bot_states, table::bot_timers, table::mail,
+                                table::actor_rows, table::file_keys, table::push_subscriptions>{});
 
 template <class... Tables>
 constexpr bool erasure_reaches_all(table_list<Tables...>) {
@@ -118,6 +120,7 @@ void erase_person(applying& at, const permalink& who) {
   forget_about(at.txn, who);
   forget_readers(at.txn, at.index, who);
   erase_account(at, who);
+  end_push_subscriptions(at, who, read_push_devices(at.txn, who));
   at.earlier.let_go(table::bot_timers::ref, {},
                     [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {},
@@ -174,7 +177,7 @@ void purge_record(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   switch (properties_of(record.entry.kind).personal) {
     case personal_data::none:
-    case personal_data::file_key: break; // it goes with its file
+    case personal_data::row_secret: break; // see delete_row_secrets
     case personal_data::messages: purge_messages(work, record); break;
     case personal_data::turns:
       purge_messages(work, record);
@@ -311,13 +314,15 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
   work.finish();
 }
 
-void delete_file_keys(applying& at) {
-  if (at.ended_file_keys.empty())
+void delete_row_secrets(applying& at) {
+  if (at.ended_file_keys.empty() && at.ended_subscriptions.empty())
     return;
   redaction_plan work{at};
   for (const auto& each : std::exchange(at.ended_file_keys, {}))
     if (erase<table::file_keys>(at.txn, each))
       work.parts_of(each.begun).items.insert(0);
+  for (const auto index : std::exchange(at.ended_subscriptions, {}))
+    work.parts_of(index).items.insert(0);
   work.finish();
 }
 

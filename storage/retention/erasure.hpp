@@ -18,8 +18,8 @@ tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_tx
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
-/// Deletes applying::ended_file_keys from their table and from the log.
-void delete_file_keys(applying& at);
+/// Deletes applying::ended_file_keys from their table and from the log, and redacts applying::ended_subscriptions.
+void delete_row_secrets(applying& at);
 
 /// The first log index from which every kept record before `end` is newer than `time`.
 log_index first_index_after(const read_txn& txn, wall_ms time, log_index end);

@@ -69,6 +69,12 @@ need prune_without_file_key(redaction_plan& work, const retention_row&, const pa
   return get<table::file_keys>(work.at.txn, {file, record.index}) ? need::lasting : need::none;
 }
 
+need prune_ended_subscription(redaction_plan& work, const retention_row&, const past_record& record) {
+  const auto& what = std::get<push_change>(record.entry.what);
+  const auto current = get<table::push_subscriptions>(work.at.txn, {what.who, what.device});
+  return current && current->index == record.index ? need::lasting : need::none;
+}
+
 /// Old turns are replayed with old programs.
 need prune_unused_program(redaction_plan& work, const retention_row& standing, const past_record& record) {
   const auto& program = std::get<program_content>(record.entry.what).program;

@@ -8,7 +8,7 @@ namespace signet::storage {
 enum class need : std::uint8_t {
   none,
   for_now, ///< to be looked at in the next round
-  lasting, ///< until something of it is let go
+  lasting, ///< until part of it is deleted
 };
 
 /// By what it holds and by the rows that name it; not by tree heads.

@@ -23,7 +23,7 @@ past_record read_past(const read_txn& txn, log_index index);
 
 wall_ms after(wall_ms time, std::uint32_t life_s);
 bool is_over(wall_ms since, std::uint32_t life_s, wall_ms until);
-/// Whether a walk that has passed so far meets, before `end`, a record whose life is over and that is worth a step.
+/// Whether an expired record that is worth a step lies between `passed` and `end`.
 bool has_work(const read_txn& txn, log_index passed, log_index end, std::uint32_t life_s, wall_ms until);
 /// Whether apply took this acknowledgement when it came, with entry `at`.
 bool was_taken(const read_txn& txn, const cursor_moved& moved, log_index at);

@@ -73,8 +73,8 @@ wall_ms last_restore_time(const read_txn& txn, wall_ms now) {
 }
 
 wall_ms keys_stale_before(const read_txn& txn, wall_ms now) {
-  const auto restore_ms = value(last_rollback_longer_than(txn, reading_key_grace_ms, now));
-  return wall_ms{restore_ms - std::min(restore_ms, reading_key_life_ms + reading_key_grace_ms)};
+  const auto restore_ms = value(last_rollback_longer_than(txn, encryption_key_grace_ms, now));
+  return wall_ms{restore_ms - std::min(restore_ms, encryption_key_lifetime_ms + encryption_key_grace_ms)};
 }
 
 } // namespace signet::storage

@@ -1,13 +1,13 @@
 #pragma once
-// STEPS: what is over goes, a bounded part with each entry. Every rule walks the log one life behind its end, so the
-// log is the only index.
+// STEPS: each entry deletes a bounded amount of expired content. Every retention rule keeps a log cursor that trails
+// the newest entry by the rule's TTL, so the log is the only index.
 //
 //   read     at acknowledgements: an inbox is cleared as far as all its devices had come then. At turns: what the bot
 //            has dealt with
 //   unread   at batches: what not all devices have acknowledged by now
 //   events   at every record: its security events, but for those about what operators did
 //   turns    at turns: those of which no row holds a part any more
-// What is still needed when the walk comes by gets a row in `dues`, and is looked at again a life later.
+// Content that is still needed when the cursor reaches it gets a row in `dues`, and is checked again one TTL later.
 #include "storage/tables/tables.hpp"
 
 namespace signet::storage {

@@ -1,11 +1,9 @@
 #include "storage/s3/access.hpp"
 
-#include "messages/envelope/saved_text.hpp"
+#include "storage/s3/credentials.hpp"
 
 #include <algorithm>
 #include <cstring>
-#include <fstream>
-#include <sstream>
 #include <unistd.h>
 
 namespace signet::storage::s3 {
@@ -18,44 +16,19 @@ std::string first_set(const variables& from, std::initializer_list<const char*> 
   return otherwise;
 }
 
-std::string trimmed(std::string_view text) {
-  const auto first = text.find_first_not_of(" \t");
-  return first == text.npos ? "" : std::string{text.substr(first, text.find_last_not_of(" \t") + 1 - first)};
-}
-
-/// Whether it can be part of a header line.
-bool is_one_word(std::string_view text) {
-  return std::ranges::all_of(text, [](char c) { return c > ' ' && c < 0x7f; });
-}
-
-result<credentials> checked(credentials found, const std::string& source) {
-  if (found.key_id.empty() || found.secret.empty())
-    return fail(ec::configuration, "there is no access key id or no secret access key in " + source);
-  if (!is_one_word(found.key_id) || !is_one_word(found.session_token))
-    return fail(ec::configuration,
-                "the access key id or the session token in " + source + " contains a space or a special character");
-  return found;
-}
-
-result<credentials> read_profile(const std::string& file, const std::string& profile) {
-  constexpr std::streamsize file_bytes_max = 64 << 10;
-  std::ifstream in{file};
-  if (!in)
-    return fail(ec::configuration, "cannot read the credentials file " + file + ": " + std::strerror(errno));
-  std::string text(file_bytes_max, '\0');
-  text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
-  std::istringstream lines{with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view()))};
-  variables values;
-  bool is_selected = false;
-  for (std::string line; std::getline(lines, line);) {
-    line = trimmed(line);
-    if (line.starts_with('['))
-      is_selected = line == "[" + profile + "]";
-    else if (const auto equals = line.find('='); is_selected && equals != line.npos)
-      values[trimmed(line.substr(0, equals))] = trimmed(line.substr(equals + 1));
+/// The first file with credentials for the profile, in the order of the AWS command line. Otherwise the first that is
+/// named or exists.
+std::string choose_credentials_file(const variables& from, const std::string& profile) {
+  std::vector<std::string> files;
+  for (const auto& [variable, usual] :
+       {std::pair{"AWS_SHARED_CREDENTIALS_FILE", "/.aws/credentials"}, {"AWS_CONFIG_FILE", "/.aws/config"}}) {
+    const auto named = first_set(from, {variable}), in_home = first_set(from, {"HOME"}) + usual;
+    if (!named.empty() || ::access(in_home.c_str(), F_OK) == 0)
+      files.push_back(named.empty() ? in_home : named);
   }
-  return checked({values["aws_access_key_id"], values["aws_secret_access_key"], values["aws_session_token"]},
-                 "section [" + profile + "] of " + file);
+  const auto found =
+      std::ranges::find_if(files, [&](const std::string& file) { return has_credentials(file, profile); });
+  return found != files.end() ? *found : files.empty() ? "" : files.front();
 }
 
 status read_endpoint(const std::string& url, access& out) {
@@ -86,9 +59,9 @@ variables process_variables() {
 
 result<credentials> access::current_credentials() const {
   return credentials_file.empty()
-             ? checked(fixed, "the environment; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
-                              "AWS_SHARED_CREDENTIALS_FILE")
-             : read_profile(credentials_file, profile);
+             ? check_credentials(fixed, "the environment; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                                        "AWS_SHARED_CREDENTIALS_FILE")
+             : read_credentials(credentials_file, profile);
 }
 
 result<access> read_access(const variables& from, std::string_view bucket) {
@@ -107,9 +80,9 @@ result<access> read_access(const variables& from, std::string_view bucket) {
   out.ca_file = first_set(from, {"AWS_CA_BUNDLE"});
   out.fixed = {first_set(from, {"AWS_ACCESS_KEY_ID"}), first_set(from, {"AWS_SECRET_ACCESS_KEY"}),
                first_set(from, {"AWS_SESSION_TOKEN"})};
-  if (out.fixed.key_id.empty())
-    out.credentials_file = first_set(from, {"AWS_SHARED_CREDENTIALS_FILE"});
   out.profile = first_set(from, {"AWS_PROFILE"}, "default");
+  if (out.fixed.key_id.empty())
+    out.credentials_file = choose_credentials_file(from, out.profile);
   return out.current_credentials().map([&](const credentials&) { return out; });
 }
 

@@ -5,6 +5,9 @@
 
 namespace signet::storage::s3 {
 
+/// Google Cloud Storage names a version by its generation. In listed_object::version, this precedes the number.
+inline constexpr std::string_view generation_prefix = "generation ";
+
 struct listing_page {
   std::vector<listed_object> objects; ///< named by their whole keys
   bool is_last = false;

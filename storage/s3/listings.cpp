@@ -30,6 +30,8 @@ wall_ms modification_time(const xml_element& entry) {
 
 std::optional<listed_object> object_in(const xml_element& entry, std::string name, bool versions) {
   listed_object out{std::move(name), 0, versions ? entry.text_of("VersionId") : "", entry.name == "DeleteMarker"};
+  if (const auto generation = entry.text_of("Generation"); versions && out.version.empty() && !generation.empty())
+    out.version = std::string{generation_prefix} + generation;
   out.modified = modification_time(entry);
   const auto size = entry.text_of("Size");
   const auto read = std::from_chars(size.data(), size.data() + size.size(), out.size_bytes);
@@ -40,6 +42,9 @@ std::optional<listed_object> object_in(const xml_element& entry, std::string nam
 }
 
 fields next_page(const xml_element& page, bool versions) {
+  if (const auto generation = page.text_of("NextGenerationMarker"); versions && !generation.empty())
+    return {{"marker", decoded_key(page.text_of("NextMarker"), page.text_of("EncodingType"))},
+            {"generation-marker", generation}};
   const auto position = page.text_of(versions ? "NextKeyMarker" : "NextContinuationToken");
   if (position.empty())
     return {};

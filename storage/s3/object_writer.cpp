@@ -1,12 +1,11 @@
 #include "storage/s3/object_writer.hpp"
 
 namespace signet::storage::s3 {
-namespace {
 
-/// S3 allows 10,000 parts. Doubling the size after every 1,000 reaches its limit of 5 TiB for an object.
-std::size_t part_bytes(std::size_t parts_before) { return std::size_t{8} << 20 << parts_before / 1'000; }
-
-} // namespace
+std::size_t part_bytes_for(std::uint64_t expected_bytes) {
+  // S3 allows 10,000 parts, so the object may become more than twice as large as expected.
+  return std::max<std::size_t>(8 << 20, expected_bytes / 4'000);
+}
 
 client client_for_cleanup(const client& failed) {
   return failed.another({.attempts = 1, .stall_timeout = std::chrono::seconds{2}});
@@ -21,8 +20,7 @@ object_writer::~object_writer() {
 status object_writer::write(bytes_view content) {
   size_bytes_ += content.size();
   while (!content.empty()) {
-    const auto limit = part_bytes(etags_.size() + (sent_.valid() ? 1 : 0));
-    const auto size = std::min(content.size(), limit - filling_.size());
+    const auto size = std::min(content.size(), part_bytes_ - filling_.size());
     append(filling_, content.first(size));
     content = content.subspan(size);
     if (auto sent = content.empty() ? status{} : send_part(); !sent)

@@ -11,10 +11,14 @@ namespace signet::storage::s3 {
 /// A client for cleaning up after a failure or an interruption. It tries once, and briefly.
 client client_for_cleanup(const client& failed);
 
+/// All parts of an upload except the last have this size, because R2 refuses unequal ones.
+std::size_t part_bytes_for(std::uint64_t expected_bytes);
+
 class object_writer {
 public:
   /// `bucket` outlives the writer, and must not be used otherwise between write() and finish().
-  object_writer(client& bucket, std::string name) : bucket_{bucket}, upload_{std::move(name), {}} {}
+  object_writer(client& bucket, std::string name, std::uint64_t expected_bytes = 0)
+      : bucket_{bucket}, upload_{std::move(name), {}}, part_bytes_{part_bytes_for(expected_bytes)} {}
   object_writer(const object_writer&) = delete;
   /// Aborts an unfinished upload, whose parts would be billed.
   ~object_writer();
@@ -30,6 +34,7 @@ private:
 
   client& bucket_;
   unfinished_upload upload_;
+  const std::size_t part_bytes_;
   bytes filling_, sending_;
   std::future<result<std::string>> sent_;
   std::vector<std::string> etags_;

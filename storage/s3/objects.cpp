@@ -1,5 +1,5 @@
 // The client's calls on single objects, on multipart uploads, and on the bucket's configuration.
-#include "storage/s3/client.hpp"
+#include "storage/s3/listing_page.hpp"
 
 namespace signet::storage::s3 {
 namespace {
@@ -8,7 +8,11 @@ constexpr auto ignore_answer = [](const auto&) {};
 
 status unless_absent(const error& why) { return why.code == ec::not_found ? status{} : tl::make_unexpected(why); }
 
-fields version_query(const std::string& version) { return version.empty() ? fields{} : fields{{"versionId", version}}; }
+fields version_query(const std::string& version) {
+  if (version.starts_with(generation_prefix))
+    return {{"generation", version.substr(generation_prefix.size())}};
+  return version.empty() ? fields{} : fields{{"versionId", version}};
+}
 
 } // namespace
 

@@ -22,8 +22,26 @@ result<claim> read_claim(client& bucket, const std::string& name) {
   });
 }
 
-/// Reading the record back decides a race, also on a server that ignores the condition of the write.
+/// Some servers store such a prefix under a normalised name, and then do not list its objects.
+status check_unusual_prefix(client& bucket) {
+  const auto path = "/" + bucket.where().prefix;
+  if (path.find("//") == path.npos && path.find("/./") == path.npos && path.find("/../") == path.npos)
+    return {};
+  const std::string name = "probe/prefix";
+  const auto listed = bucket.put(name, {}).and_then([&] { return bucket.list(name); });
+  (void)bucket.remove(name);
+  if (listed && !listed->empty())
+    return {};
+  return fail(ec::configuration, "cannot use " + bucket.where().url_of() +
+                                     " on this server; remove the doubled slash or the dots from the location" +
+                                     (listed ? "" : " (" + listed.error().context + ")"));
+}
+
+/// If the server ignores the condition of the write, two claimants can pass. The earlier one then fails
+/// check_unchanged().
 result<owner_record> add_epoch(client& bucket, std::uint64_t epoch, const claimant& who) {
+  if (const auto usable = check_unusual_prefix(bucket); !usable)
+    return tl::make_unexpected(usable.error());
   if (auto put = bucket.put_new(name_of_epoch(epoch), as_bytes(encode_claim(who.self)));
       !put && put.error().code != ec::already_exists)
     return tl::make_unexpected(put.error());

@@ -66,7 +66,7 @@ client::refusal client::refusal_of(const answer& got, const credentials& used) c
     return {{ec::wrong_format, said}};
   const bool is_transient = got.status >= 500 || got.status / 100 == 2 || got.status == 408 || got.status == 409 ||
                             got.status == 429 || code == "RequestTimeout" || code == "IncompleteBody" ||
-                            code == "XAmzContentSHA256Mismatch";
+                            code == "XAmzContentSHA256Mismatch" || code == "BadDigest";
   return {{ec::io, said}, is_transient};
 }
 
@@ -81,6 +81,8 @@ tl::expected<client::answer, client::refusal> client::attempt(const request& wha
     path += "/" + (what.name ? percent_encoded(where_.prefix + *what.name, true) : "");
   unsigned_request plain{what.method, path, query_text(what.query), what.headers, body_sha256};
   plain.headers["host"] = host;
+  if (plain.method == "PUT") // Object Lock requires a checksum, and all providers accept this one.
+    plain.headers["content-md5"] = md5_base64(what.body);
   const auto url = access_.scheme + "://" + host + path + (plain.query.empty() ? "" : "?" + plain.query);
   auto response =
       transport_.exchange({what.method, url, sign(std::move(plain), *as, access_.region, system_clock().wall()),
@@ -96,7 +98,9 @@ tl::expected<client::answer, client::refusal> client::attempt(const request& wha
     got.xml = parse_xml(as_text(got.body)).value_or(xml_element{});
   if (!is_good || got.xml.name == "Error")
     return tl::make_unexpected(refusal_of(got, *as));
-  if (!what.xml_root.empty() && got.xml.name != what.xml_root)
+  // Google Cloud Storage lists versions under the root element of an ordinary listing.
+  const bool lists_generations = what.query.contains("versions") && got.xml.name == "ListBucketResult";
+  if (!what.xml_root.empty() && got.xml.name != what.xml_root && !lists_generations)
     return tl::make_unexpected(refusal{{ec::io, "the answer is incomplete, or is not from an S3 server"}, true});
   return got;
 }

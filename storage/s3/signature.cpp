@@ -3,6 +3,7 @@
 #include "messages/envelope/hmac.hpp"
 
 #include <ctime>
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 namespace signet::storage::s3 {
@@ -32,6 +33,13 @@ std::string sha256_hex(bytes_view content) {
   std::array<std::uint8_t, SHA256_DIGEST_LENGTH> out{};
   SHA256(content.data(), content.size(), out.data());
   return to_hex(out);
+}
+
+std::string md5_base64(bytes_view content) {
+  std::array<std::uint8_t, 16> sum{};
+  std::array<std::uint8_t, 25> text{};
+  EVP_Digest(content.data(), content.size(), sum.data(), nullptr, EVP_md5(), nullptr);
+  return {text.begin(), text.begin() + EVP_EncodeBlock(text.data(), sum.data(), sum.size())};
 }
 
 std::string compact_time(wall_ms time) {

@@ -13,6 +13,8 @@ std::string percent_encoded(std::string_view text, bool is_path = false);
 /// Sorted and encoded, as it is both signed and sent.
 std::string query_text(const fields& query);
 std::string sha256_hex(bytes_view content);
+/// For the header Content-MD5.
+std::string md5_base64(bytes_view content);
 /// 20261226T175000Z
 std::string compact_time(wall_ms time);
 

@@ -13,6 +13,7 @@ storage::s3::variables bucket_variables(const s3_settings& settings) {
   set("AWS_ENDPOINT_URL_S3", settings.endpoint);
   set("AWS_REGION", settings.region);
   set("AWS_SHARED_CREDENTIALS_FILE", settings.credentials_file);
+  set("AWS_CONFIG_FILE", settings.credentials_file);
   set("SIGNET_S3_ADDRESSING", settings.addressing);
   if (!settings.credentials_file.empty())
     out.erase("AWS_ACCESS_KEY_ID");
@@ -28,10 +29,11 @@ void check_bucket_settings(const node_settings& settings, std::vector<std::strin
   const auto& backup = settings.backup;
   if (backup.location.empty())
     return;
-  if (const auto where = storage::s3::parse_location(backup.location); !where)
-    problems.push_back("backup.location: " + where.error().context);
+  if (const auto where = storage::s3::parse_location(backup.location); !where && !backup.location.starts_with('/'))
+    problems.push_back("backup.location: " + where.error().context +
+                       (storage::s3::is_location(backup.location) ? "" : ", or as the absolute path of a directory"));
   if (backup.passphrase_file.empty() && settings.storage.key_file.empty())
-    problems.emplace_back("backup.location needs backup.passphrase_file, because backups in a bucket are encrypted");
+    problems.emplace_back("backup.location needs backup.passphrase_file, because scheduled backups are encrypted");
   if (backup.passphrase_file == "-" || settings.storage.key_file == "-")
     problems.emplace_back("a scheduled backup cannot prompt for a passphrase; backup.passphrase_file and "
                           "storage.key_file must name files");

@@ -84,6 +84,11 @@ result<data_key> find_settings_key(const key_folder& folder, std::string_view bo
   });
 }
 
+signing_key derive_push_seed(const root_secret& secret, std::string_view name) {
+  constexpr std::uint8_t purpose_push = 32;
+  return secret.derive(purpose_push, name);
+}
+
 result<bot_identity> find_bot_identity(const key_folder& folder, std::string_view bot_name) {
   auto secret = load_cluster_secret(folder);
   if (!secret)

@@ -35,6 +35,9 @@ result<identity_version> first_bot_identity(const bot_keys& keys, std::string_vi
 /// Under which the log holds the secrets among its settings.
 result<data_key> find_settings_key(const key_folder& folder, std::string_view bot_name);
 
+/// Its seed is the secret of Web Push with this name.
+signing_key derive_push_seed(const root_secret& secret, std::string_view name);
+
 /// Who the bot of this name is in this cluster.
 struct bot_identity {
   permalink who;

@@ -135,6 +135,8 @@ result<cluster_id> found_alone(const node_settings& settings) {
   return found_store(settings, {{settings.name, {}, {}, settings.zone, true}}, raft::server_id{1});
 }
 
+cluster_id new_cluster_id(std::size_t founders) { return draw_id(founders == 1); }
+
 bool is_of_one(const cluster_id& cluster) { return read_u32(cluster.raw.data() + 12) == mark_of_one(cluster); }
 
 status remember_founding(const node_settings& settings, const cluster_id& cluster) {

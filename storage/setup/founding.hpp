@@ -70,6 +70,7 @@ result<std::vector<std::string>> grow_node(const node_settings& settings);
 
 /// Whether this id was drawn for a cluster of one: then no several founders may begin with it, because that cluster lives.
 bool is_of_one(const cluster_id& cluster);
+cluster_id new_cluster_id(std::size_t founders);
 
 /// Makes sure that the mark stands beside the store; each start does it, in case the process was killed in between.
 status remember_founding(const node_settings& settings, const cluster_id& cluster);

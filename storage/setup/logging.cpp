@@ -46,14 +46,13 @@ void start_logging(const std::string& level, const std::string& format) {
 }
 
 void stop_process(int code, const std::string& why) {
-  // Nothing may be committed after a failed write or sync, so nothing is tidied up either.
-  if (storage::begins_anew())
+  // Nothing may be committed after a failed write or sync, so no cleanup runs either.
+  if (storage::will_restart())
     spdlog::error("store_damage_met reason=\"{}\" next=\"the process restarts automatically and repairs the store\"",
                   why);
   else if (code == 72)
-    spdlog::critical("fenced reason=\"{}\" exit=72 next=\"keep the data directory for investigation, then: signet "
-                     "recover --config FILE --name "
-                     "NODE; the other nodes keep running\"",
+    spdlog::critical("fenced reason=\"{}\" exit=72 next=\"keep the data directory for investigation, and follow the "
+                     "advice in the reason; see exit code 72 in docs/reference/node.md\"",
                      why);
   else
     spdlog::critical(

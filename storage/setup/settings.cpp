@@ -2,9 +2,11 @@
 
 #include "storage/setup/settings.hpp"
 
+#include "messages/entries/roster.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/saved_text.hpp"
 #include "messages/util/typed_values.hpp"
+#include "net/http_grants.hpp"
 #include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/settings_advice.hpp"
 
@@ -59,6 +61,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
   auto& life = s.sessions;
   return {
     {"cluster.id", &s.cluster},
+    {"cluster.admission", &s.admission},
     {"cluster.election_ms", &s.consensus.election_ms, 100, 60'000},
     {"cluster.heartbeat_ms", &s.consensus.heartbeat_ms, 10, 10'000},
     {"node.data", &data},
@@ -111,6 +114,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"backup.interval_s", &s.backup.interval_s, 1, 365 * day_s},
     {"backup.passphrase_file", &s.backup.passphrase_file},
     {"backup.with_keys", &s.backup.with_keys},
+    {"backup.verify", &s.backup.verify},
     {"files.location", &s.files.location},
     {"files.cache_bytes", &s.files.cache_bytes, 0, 1LL << 50},
     {"s3.endpoint", &s.s3.endpoint},
@@ -118,6 +122,10 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"s3.credentials_file", &s.s3.credentials_file},
     {"s3.addressing", &s.s3.addressing},
     {"admin.listen", &s.admin_listen},
+    {"push.hosts", &s.push.hosts},
+    {"push.addresses", &s.push.addresses},
+    {"push.contact", &s.push.contact},
+    {"push.delay_ms", &s.push.delay_ms, 100, 3'600'000},
     {"tracing.endpoint", &s.tracing_endpoint},
     {"log.level", &s.log_level},
     {"log.format", &s.log_format},
@@ -280,6 +288,8 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
     problems.push_back("no client listener is configured: set at least one of listen.mqtt, listen.mqtts, listen.ws, listen.wss");
   if (!s.cluster.empty() && !cluster_id::parse(s.cluster))
     problems.push_back("cluster.id must be 32 hexadecimal digits; leave it empty to generate one");
+  if (!s.admission.empty() && std::ranges::count(admission_names, s.admission) == 0)
+    problems.push_back("cluster.admission must be open, invitation or closed, not \"" + s.admission + "\"");
   if (s.consensus.heartbeat_ms * 3 > s.consensus.election_ms)
     problems.push_back("cluster.heartbeat_ms must be at most a third of cluster.election_ms, or followers start needless elections");
   if (s.sessions.idle_s > s.sessions.absolute_s)
@@ -287,6 +297,14 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
   static const std::vector<std::string> levels{"trace", "debug", "info", "warn", "error"};
   if (std::find(levels.begin(), levels.end(), s.log_level) == levels.end())
     problems.push_back("log.level must be one of trace, debug, info, warn, error, not \"" + s.log_level + "\"");
+  for (const auto& host : s.push.hosts)
+    if (!normal_host_pattern(host))
+      problems.push_back("push.hosts: \"" + host + "\" must have the form HOST, HOST:PORT or *.DOMAIN, without https://");
+  for (const auto& address : s.push.addresses)
+    if (!normal_address(address))
+      problems.push_back("push.addresses: \"" + address + "\" must be an IP address");
+  if (!s.push.hosts.empty() && !s.push.contact.starts_with("mailto:") && !s.push.contact.starts_with("https://"))
+    problems.emplace_back("push.contact must be a mailto: or https:// URL, at which push services can reach you");
   if (const auto& url = s.tracing_endpoint; !url.empty() && !url.starts_with("http://") && !url.starts_with("https://"))
     problems.emplace_back("tracing.endpoint must be a URL, such as http://127.0.0.1:4318/v1/traces");
   if (s.log_format != "text" && s.log_format != "json")
@@ -660,6 +678,10 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
 
 result<node_settings> load_settings(const std::filesystem::path& file, const std::string& name,
                                     const std::map<std::string, std::string>& environment) {
+  return read_settings_text(file).and_then([&](const std::string& text) { return parse_settings(text, file.string(), name, environment); });
+}
+
+result<std::string> read_settings_text(const std::filesystem::path& file) {
   constexpr std::size_t file_bytes_max = 1 << 20;
   if (std::error_code ignored; std::filesystem::is_directory(file, ignored))
     return fail(ec::configuration, file.string() + " is a directory; specify the file itself. (A container gets a directory where the "
@@ -671,7 +693,7 @@ result<node_settings> load_settings(const std::filesystem::path& file, const std
   text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
   if (!in.eof())
     return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; specify a cluster.conf file");
-  return parse_settings(with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view())), file.string(), name, environment);
+  return with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view()));
 }
 
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment) {

@@ -65,12 +65,13 @@ struct storage_settings {
   std::string key_file;                 ///< what opens the data key; empty: nothing is encrypted
 };
 
-/// Scheduled backups to a bucket.
+/// Scheduled backups.
 struct backup_settings {
-  std::string location;                 ///< s3://BUCKET/PREFIX; empty: none are taken
+  std::string location;                 ///< s3://BUCKET/PREFIX or a directory; empty: none are taken
   std::int64_t interval_s = 86'400;
   std::string passphrase_file;          ///< empty: storage.key_file
   bool with_keys = false;
+  bool verify = false;
 };
 
 /// Contents of files in a bucket.
@@ -100,11 +101,19 @@ struct cluster_node {
   bool operator==(const cluster_node&) const = default;
 };
 
+struct push_settings {
+  std::vector<std::string> hosts;      ///< HOST, HOST:PORT or *.DOMAIN; empty: Web Push is off
+  std::vector<std::string> addresses;  ///< private addresses at which those hosts may be reached
+  std::string contact;                 ///< a mailto: or https: URL of the operator
+  std::int64_t delay_ms = 3'000;
+};
+
 struct node_settings {
   std::string name = "node-1";
   std::filesystem::path data = "signet-data";
   std::string cluster;                  ///< 32 hex digits; empty: drawn at founding
   std::string zone;
+  std::string admission;                ///< it counts only until the log has an admission policy; empty: open
   cluster_settings consensus;
   std::vector<cluster_node> nodes;      ///< in the order of the file; empty: the file names none
   std::string admin_listen;             ///< host:port for health and metrics over HTTP; empty: not listening
@@ -119,6 +128,7 @@ struct node_settings {
   std::vector<std::string> trusted_bots;  ///< files of modules, see actors/bots/process/trusted_bots.hpp
   bool unconfined_bots = false;           ///< see actors/bots/sandbox/sandbox.hpp
   bool bot_error_messages = false;        ///< failures keep the messages of exceptions, which may quote users
+  push_settings push;
   std::string tracing_endpoint;           ///< the URL of an OTLP/HTTP collector; empty: no spans are exported
   std::string log_level = "info";
   std::string log_format = "text";
@@ -172,6 +182,8 @@ std::string variable_of(const std::string& path);
 /// Every mistake of the file is reported, one a line, each with what to do about it.
 result<node_settings> load_settings(const std::filesystem::path& file, const std::string& name,
                                     const std::map<std::string, std::string>& environment);
+/// As UTF-8 with LF, however it was saved.
+result<std::string> read_settings_text(const std::filesystem::path& file);
 /// The same over text; `origin` names it in errors.
 result<node_settings> parse_settings(std::string_view text, std::string_view origin, const std::string& name,
                                      const std::map<std::string, std::string>& environment);

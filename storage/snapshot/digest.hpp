@@ -17,7 +17,7 @@ namespace signet::storage {
 bool add_to_digest(snapshot_mark& so_far, bytes_view rows);
 
 using record_visitor = std::function<void(log_index, const log_record&)>;
-/// Surveys them, and then writes them to a store that holds nothing else. `visit` may write.
+/// Adds the rows to the digest, then writes them to a store that holds nothing else. `visit` may write.
 bool load_rows(write_txn& txn, snapshot_mark& so_far, bytes_view rows, const record_visitor& visit = nullptr);
 
 } // namespace signet::storage

@@ -1,6 +1,6 @@
 #pragma once
-// EARLIER ROWS: how a store that goes on being written still shows its rows as they were at its snapshot, and at the
-// cut that is to become the next one.
+// EARLIER ROWS: lets a store that is still being written return its rows as of its snapshot, and as of the cut that
+// will become the next snapshot.
 //
 // The first entry that changes a row after a cut leaves the old value in table `earlier`. Rows that tell by which entry
 // they came need nothing there.
@@ -8,9 +8,9 @@
 //   key      slot of the table u8 ‖ key of the row
 //   value    one or two of: cut u64 ‖ form u8 ‖ hash of the whole value 32, if it is bare ‖ size u32 ‖ value
 //
-// Contents must not outlive their rows here. So an old value stands bare, as a redacted record would have written it.
-// Only what apply may carry from row to row (timers, failed attempts, dead letters) stands whole, until its turn or its
-// person goes.
+// Contents must not outlive their rows here, so an old value is stored bare: as a redacted record would have written
+// it. Only values that apply may copy between rows (timers, failed attempts, dead letters) are stored whole, until
+// their turn or person is deleted.
 
 #include "storage/tables/tables.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
-// SNAPSHOT INSTALL: a blank node takes a snapshot into a store of its own, DATA/arriving. Each piece is committed with
-// how far it has come, so it goes on after a crash. Nobody reads that store before its digests are those that were
-// wanted.
+// SNAPSHOT INSTALL: an empty node receives a snapshot into a separate store, DATA/arriving. Each chunk is committed
+// together with the progress, so the install resumes after a crash. The store is not read until its digests match the
+// expected ones.
 
 #include "storage/snapshot/chunks.hpp"
 

@@ -53,6 +53,10 @@ std::optional<bytes> redact_row(table::file_keys, bytes_view value) {
   return changed<table::file_keys>(value, [](file_key_row& what) { what.secret = {}; });
 }
 
+std::optional<bytes> redact_row(table::push_subscriptions, bytes_view value) {
+  return changed<table::push_subscriptions>(value, [](push_row& what) { what.secret.clear(); });
+}
+
 std::optional<bytes> redact_row(table::dead_letters, bytes_view value) {
   return changed<table::dead_letters>(value, [](dead_letter_row& what) {
     what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}};

@@ -1,6 +1,5 @@
 #pragma once
-// The tables of keyed actors, from level 2 on. An actor stands in the tables of conversations under id_of_actor(its
-// name).
+// The tables of keyed actors, from level 2 on. In the conversation tables, an actor's key is id_of_actor(its name).
 
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/rows.hpp"
@@ -136,7 +135,7 @@ struct bot_settings {
   using value = setting_row;
 };
 
-/// Index ‖ leaf of a message to many → how many have not let go of it. Written by botCommitted and Forgetting.
+/// Index ‖ leaf of a message to many → how many inboxes still hold it. Written by botCommitted and Forgetting.
 struct holders {
   static constexpr stored_table ref{62, "holders", table_scope::replicated, table_data::metadata};
   using key = event_key;

@@ -141,7 +141,7 @@ struct accounts {
   using value = raw_value;
 };
 
-/// Index ‖ leaf → where that message stands in `carriers`.
+/// Index ‖ leaf → where that message is in `carriers`.
 struct attachments {
   static constexpr stored_table ref{68, "cargo", table_scope::replicated, table_data::metadata};
   using key = event_key;

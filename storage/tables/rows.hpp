@@ -52,7 +52,7 @@ struct format_row {
 struct applied_row {
   log_index index{};   ///< every entry up to here has been applied
   digest state_hash;   ///< rolling: hash, label "state", over state hash before ‖ index ‖ all writes in order
-  wall_ms last_time{}; ///< time of the newest command; the next one is judged by max(its time, this)
+  wall_ms last_time{}; ///< time of the newest command; the next one is applied at max(its time, this)
   bool operator==(const applied_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<applied_row> decode(bytes_view raw);

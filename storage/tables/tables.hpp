@@ -18,6 +18,7 @@
 #include "storage/tables/deletion_tables.hpp"
 #include "storage/tables/file_tables.hpp"
 #include "storage/tables/pruning_tables.hpp"
+#include "storage/tables/push_tables.hpp"
 #include "storage/tables/retention_rows.hpp"
 #include "storage/tables/invocation_tables.hpp"
 #include "storage/tables/reader_tables.hpp"
@@ -364,7 +365,7 @@ using every = table_list<
   aged_cursors, memory_sources, pruned, revisits, old_cursors, lane_edges, inbox_edges, earlier, pending_deletions, actors, mail,
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
-  file_keys, invocation_states, invocation_order>;
+  file_keys, invocation_states, invocation_order, push_subscriptions>;
 
 } // namespace table
 

@@ -1,6 +1,6 @@
 #pragma once
-// AUDIT: a log that is replayed must lack exactly what its entries have let go. A redacted record cannot be hashed, so
-// the chain does not show this.
+// AUDIT: a replayed log must lack exactly the content that its entries have deleted. A redacted record cannot be
+// hashed, so the hash chain does not prove this.
 
 #include "messages/entries/redaction.hpp"
 #include "storage/apply/apply.hpp"
@@ -11,7 +11,7 @@ struct redaction_problem {
   enum class kind : std::uint8_t { still_there, unasked, ahead, bare_row, unsealed };
   kind what{};
   log_index index{}, by{};
-  /// Goes on from "the record".
+  /// Completes a sentence that starts with "the record".
   std::string text() const;
 };
 
@@ -23,7 +23,7 @@ public:
   redaction_audit(applier& apply, listener tell);
   redaction_audit(const redaction_audit&) = delete;
 
-  /// A record of a snapshot: what it has lost since then must be let go by the entries that follow.
+  /// For a record of a snapshot: later entries must account for everything redacted from it since the snapshot.
   void expect(write_txn& txn, log_index index, bytes_view entry, log_index base_snapshot);
   void applied(write_txn& txn, bytes_view entry, const entry_result& outcome);
   void finish(write_txn& txn);

@@ -2,6 +2,7 @@
 
 #include "storage/views/applying.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/push_subscriptions.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/roster.hpp"
 
@@ -137,6 +138,7 @@ void write_publication(applying& at, const publication& what, entry_result& out)
     at.note(security_kind::identity_created, who.view());
   else if (at.level > level_first)
     change_readers(at.txn, at.index, who, what.revoked);
+  end_push_subscriptions(at, who, what.revoked);
   if (!what.revoked.empty())
     for (const auto& session : read_sessions(at.txn, who))
       if (std::find(what.revoked.begin(), what.revoked.end(), session.row.device) != what.revoked.end()) {
@@ -147,7 +149,7 @@ void write_publication(applying& at, const publication& what, entry_result& out)
 
 void apply_identity_published(applying& at, const identity_content& what, entry_result& out) {
   const auto publish = judge_publication(at, what.published, out);
-  if (publish && publish->is_newcomer() && judge_newcomer(at.txn, out.identity, {}, at.now) == entrance::refused)
+  if (publish && publish->is_newcomer() && decide_admission(at.txn, out.identity, {}, at.now) == entrance::refused)
     out.code = ec::not_invited;
   else if (publish)
     write_publication(at, *publish, out);

@@ -62,7 +62,7 @@ static void claim_nonce(applying& at, const public_key& device, const token_clai
   put<table::nonces>(at.txn, {device, token.nonce}, {token.ends});
   put<table::nonce_ends>(at.txn, {token.ends, {device, token.nonce}}, {});
 }
-/// Nonces of tokens whose life is over refuse nothing that the life does not refuse.
+/// An expired token is refused anyway, so its nonce is no longer needed.
 void drop_nonces(applying& at) {
   boost::container::small_vector<nonce_end_key, nonces_dropped_per_entry> ended;
   scan<table::nonce_ends>(at.txn, {}, [&](const nonce_end_key& key, empty_value) {
@@ -114,7 +114,7 @@ void apply_session_opened(applying& at, const opened_content& what, entry_result
     return;
   }
   const auto comes =
-      publish && publish->is_newcomer() ? judge_newcomer(at.txn, who, what.invitation, at.now) : entrance::free;
+      publish && publish->is_newcomer() ? decide_admission(at.txn, who, what.invitation, at.now) : entrance::free;
   out.code = read_person(at.txn, who).banned ? ec::banned
              : comes == entrance::refused    ? ec::not_invited
                                              : judge_token(at, who, device, what.token);

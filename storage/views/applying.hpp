@@ -27,6 +27,8 @@ struct applying {
   std::vector<std::pair<permalink, bool>> moved{};
   /// The objects in the file bucket whose keys are deleted once everything else of this entry has been applied.
   std::vector<file_object_key> ended_file_keys{};
+  /// The entries whose push subscriptions are redacted at the same time.
+  std::vector<log_index> ended_subscriptions{};
 
   void write_event(event_row event);
   void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {},
@@ -34,7 +36,7 @@ struct applying {
 };
 
 // -- apply_identities.cpp
-/// A version that may be published, and what that changes. Nothing is written before all of an entry is judged.
+/// A version that may be published, and what that changes. The whole entry is validated before anything is written.
 struct publication {
   identity_version version;
   std::vector<public_key> fresh;   ///< keys that get a row

@@ -7,7 +7,7 @@ namespace signet::storage {
 
 struct applying;
 
-/// What one batch carries. All of it is judged before any of it is written.
+/// The attachments of one batch. All are validated before any is written.
 class attachment_plan {
 public:
   void clear();

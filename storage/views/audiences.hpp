@@ -1,6 +1,6 @@
 #pragma once
 // MESSAGES TO MANY: a bot signs one, the log holds it once, and each inbox of its audience gets a position for it. It
-// counts for no quota. Its contents go when the last of these inboxes has let go of it.
+// counts for no quota. Its contents are deleted once all of these inboxes have deleted it.
 
 #include "messages/entries/entry_reader.hpp"
 #include "storage/tables/tables.hpp"

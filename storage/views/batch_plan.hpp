@@ -1,5 +1,5 @@
 #pragma once
-// BATCH PLAN: what one batch does to lanes and inboxes. All of it is judged before any of it is written.
+// BATCH PLAN: what one batch does to lanes and inboxes. The whole batch is validated before anything is written.
 
 #include "storage/views/applying.hpp"
 #include "storage/views/attachments.hpp"
@@ -68,7 +68,7 @@ private:
   attachment_plan attachments_;
   std::vector<fork_found> forks_;
   std::set<wall_ms> ends_; ///< that authors have given to what is accepted
-  /// The batch of an earlier entry, kept while one entry is judged: re-sent messages mostly stand together.
+  /// The batch of an earlier entry, cached while one entry is validated: re-sent messages usually share a batch.
   std::optional<loaded_batch> earlier_;
   log_index earlier_index_{};
   bool counts_ = false;     ///< for quotas

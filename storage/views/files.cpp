@@ -23,7 +23,7 @@ std::optional<file_row> find_file_for(const read_txn& txn, const digest& id, con
   return row && row->stored && (row->name.owner == who || find_carrier(txn, {id}, who)) ? row : std::nullopt;
 }
 
-ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what) {
+ec validate_file_change(const read_txn& txn, wall_ms now, const file_change& what) {
   const auto& owner = what.file.owner;
   const auto row = find_file(txn, what.file.id());
   if (what.what == file_change::kind::dropped)
@@ -50,7 +50,7 @@ ec change_file(applying& at, const file_change& what) {
   auto& txn = at.txn;
   const auto now = at.now;
   constexpr std::uint64_t counted_bytes_min = 4'096; // what the smallest takes on a disk
-  if (const auto may = judge_file_change(txn, now, what); may != ec::ok)
+  if (const auto may = validate_file_change(txn, now, what); may != ec::ok)
     return may;
   const auto id = what.file.id();
   if (what.what == file_change::kind::dropped) {

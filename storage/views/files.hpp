@@ -13,7 +13,7 @@ std::optional<file_row> find_file_for(const read_txn& txn, const digest& id, con
 
 /// announced: banned, quota. stored, lost: not_found. dropped: already_exists, while it is named or may still be.
 /// stored: version_conflict, while files belong in a bucket (file_bucket.hpp).
-ec judge_file_change(const read_txn& txn, wall_ms now, const file_change& what);
+ec validate_file_change(const read_txn& txn, wall_ms now, const file_change& what);
 ec change_file(applying& at, const file_change& what);
 /// Its objects in the bucket become unreadable at once, even if they cannot be deleted.
 void delete_file(applying& at, const digest& id);

@@ -13,16 +13,17 @@
 //   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed
 //                                          and quotas; node_vouched;
 //                                          retention and redaction; pruned runs; a state hash without contents; a
-//                                          beginning that moves;
-//                                          mail, rows and last words in turns; settings of bots; reader records; equal
-//                                          devices; files; objects
+//                                          snapshot that advances;
+//                                          mail, rows and dead-letter handlers in turns; settings of bots; key
+//                                          announcements; equal devices; files; objects
 //   3       e7dc4c7                        deletion reaches copies and quotas; restored erasures; lost files; a pruned
 //                                          number is no proof of a duplicate;
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
 //                                          writable after erasure; account snapshots; an index of records by person;
 //                                          files in a bucket
 //   4       the release after e7dc4c7      checkpoints of turns; cancellation of a failing turn; authorized gateways;
-//                                          spans in turns; the states of invocations, and killing one
+//                                          spans in turns; the states of invocations, and killing one;
+//                                          push subscriptions
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.

@@ -1,6 +1,5 @@
 #pragma once
-// MEMBER ORDERS: what is to become of nodes and is not done yet. They stand in the state, so whoever leads goes on with
-// them.
+// MEMBER ORDERS: pending membership changes. They are part of the replicated state, so a new leader resumes them.
 //
 // Rows "order NODE" of table state: kind u8 ‖ votes u8 ‖ store 16 ‖ since u64.
 

@@ -27,7 +27,7 @@ public:
         links_.insert({each.link, each.header.previous});
   }
 
-  /// What the lane judge is told about the pruned number of this message.
+  /// What lane_judge is told about the pruned number of this message.
   standing_message under_number_of(const link& message) const { return {links_.contains(message) ? message : link{}}; }
 
 private:

@@ -18,7 +18,7 @@ log_index oldest_reader_change(const read_txn& txn) {
 
 } // namespace
 
-ec judge_reader(const read_txn& txn, const reader_record& what) {
+ec validate_reader_record(const read_txn& txn, const reader_record& what) {
   if (const auto may =
           read_person(txn, what.who).banned ? ec::banned : judge_key(txn, what.who, what.device, key_purpose::sign);
       may != ec::ok)
@@ -32,7 +32,7 @@ ec judge_reader(const read_txn& txn, const reader_record& what) {
 }
 
 ec take_reader(write_txn& txn, log_index index, const reader_record& what) {
-  if (const auto may = judge_reader(txn, what); may != ec::ok)
+  if (const auto may = validate_reader_record(txn, what); may != ec::ok)
     return may;
   put<table::readers>(txn, {what.who, what.device}, {encode(what)});
   change_readers(txn, index, what.who, {});

@@ -67,11 +67,13 @@ roster_rules_row read_roster_rules(const read_txn& txn) {
   return *rules;
 }
 
+bool has_roster_rules(const read_txn& txn) { return get<table::state>(txn, {"roster"}).has_value(); }
+
 person_row read_person(const read_txn& txn, const permalink& who) {
   return get<table::people>(txn, {who}).value_or(person_row{});
 }
 
-entrance judge_newcomer(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now) {
+entrance decide_admission(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now) {
   const auto rule = read_roster_rules(txn).admission;
   const auto person = read_person(txn, who);
   if (person.banned)

@@ -7,11 +7,13 @@
 namespace signet::storage {
 
 roster_rules_row read_roster_rules(const read_txn& txn);
+/// Whether an admission policy or a quota for everybody has ever been set.
+bool has_roster_rules(const read_txn& txn);
 person_row read_person(const read_txn& txn, const permalink& who);
 
 enum class entrance : std::uint8_t { refused, free, by_invitation };
 /// For the first version of an identity. `invitation` may be zero.
-entrance judge_newcomer(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now);
+entrance decide_admission(const read_txn& txn, const permalink& who, const digest& invitation, wall_ms now);
 void use_invitation(write_txn& txn, const digest& invitation);
 
 /// ok; malformed; already_exists (the word was given out before), not_found (no such invitation), unknown_identity (of

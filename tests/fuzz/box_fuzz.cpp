@@ -7,7 +7,7 @@
 using namespace signet;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static const reading_secret mine{secret_bytes::copy_of(bytes(32, 0x22))};
+  static const encryption_secret mine{secret_bytes::copy_of(bytes(32, 0x22))};
   static const auto key = make_box_key({&mine.key, 1}).value();
   const bytes_view raw{data, size};
   static_cast<void>(open_box(raw, {}, {}, {&mine, 1}));

@@ -54,7 +54,7 @@ private:
   outcome take_message(const std::shared_ptr<const stored_batch>& batch, std::uint32_t leaf);
   std::string payload_of(const message_view& message, const public_key& signer);
 
-  std::map<permalink, std::vector<reading_secret>> secrets_; // every key that was ever announced
+  std::map<permalink, std::vector<encryption_secret>> secrets_; // every key that was ever announced
   wall_ms restored_at_{};
 };
 

@@ -120,7 +120,7 @@ private:
     });
     some(deed::disk_fills, {2'000, 6'000}, [&](chance& how, decision& d) {
       d.a = node(how);
-      d.x = how.between(140, 220) << 10;
+      d.x = how.between(140, 480) << 10;  // around the limits for appending and for applying
       d.lasts = stretch(how, 1'500);
     });
     some(deed::pause, {500, 3'000}, [&](chance& how, decision& d) {
@@ -343,6 +343,7 @@ std::string_view name(happening what) {
     case happening::order_inherited: return "order_inherited";
     case happening::session_expired: return "session_expired";
     case happening::token_expired: return "token_expired";
+    case happening::delivered_early: return "delivered_early";
     case happening::trailer_bytes: return "husk_left";
     case happening::snapshot_advanced: return "beginning_moved";
     case happening::snapshot_installed: return "beginning_taken";

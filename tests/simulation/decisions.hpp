@@ -65,6 +65,7 @@ enum class happening : std::uint8_t {
   order_inherited,        ///< a new leader has found one in the log
   session_expired,        ///< apply has refused one for its time, or it was closed for that
   token_expired,          ///< the same of a token
+  delivered_early,        ///< a session was offered messages that were not applied
   transfer_made,          ///< the bank has paid its fee and booked its debit
   letter_retried,
   turn_on_leader,         ///< one run of a program, on the node of its runner

@@ -70,7 +70,9 @@ std::uint64_t front::connect(phone& whose) {
 
 void front::post(std::uint64_t number, session_input input, micros after) {
   auto held = std::make_shared<session_input>(std::move(input));
-  world_.on_node(node_, world_.now() + after, [me = weak_from_this(), number, held] {
+  const auto found = connections_.find(number);
+  const auto when = std::max(world_.now() + after, found == connections_.end() ? 0 : found->second->stalled_until);
+  world_.on_node(node_, when, [me = weak_from_this(), number, held] {
     if (auto self = me.lock())
       self->step(number, std::move(*held));
   });
@@ -85,7 +87,9 @@ void front::step(std::uint64_t number, session_input input) {
   c.reads.release(); // what follows reads, too
   for (auto& one : outputs)
     std::visit([&](auto& what) { act(c, what); }, one);
-  if (!c.core.finished())
+  if (c.core.finished())
+    c.reading.reset();
+  else
     arm(c);
 }
 
@@ -114,6 +118,7 @@ void front::propose(bytes entry, bool from_reserve, bool idempotent, Then then) 
 }
 
 void front::act(connection& c, out::send& what) {
+  check_not_erased(c, what.packet);
   world_.at(world_.now() + 300,
             [&far = c.far, number = c.number, packet = std::move(what.packet)] { far.hear(number, packet); });
 }

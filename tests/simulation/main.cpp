@@ -46,6 +46,7 @@ constexpr known_bug known_bugs[] = {
   {"FOLD_UNREAD", 500},     {"FOLD_BY_SIGHT", 500},     {"EARLIER_LOST", 500},        {"DELETE_EARLY", 500},
   {"PIN_IGNORED", 500},     {"LETTER_FORGETS", 500},    {"DEADLINE_ABANDONS", 500},  {"STALE_EXECUTOR", 500},
   {"ACK_UNCOMMITTED", 500}, {"RESULTS_FORGOTTEN", 500}, {"CAUSE_UNPINNED", 500},
+  {"DELIVER_UNCOMMITTED", 500}, {"DELIVER_ERASED", 500},
   {"CONTENTS_UNASKED", 0, "absent_member"}, {"SEND_FOLDED", 0, "asked_for_what_is_gone"},
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},
@@ -56,8 +57,8 @@ constexpr known_bug known_bugs[] = {
 const std::map<std::string_view, std::uint64_t> catching_seeds = {
   {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 79}, {"RESENT_STAYS", 56},
   {"FOLD_UNREAD", 56},   {"FOLD_BY_SIGHT", 56},   {"EARLIER_LOST", 56},     {"DELETE_EARLY", 56},
-  {"PIN_IGNORED", 30},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15},
-  {"ACK_UNCOMMITTED", 27}, {"RESULTS_FORGOTTEN", 5}, {"CAUSE_UNPINNED", 5},
+  {"PIN_IGNORED", 15},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15},
+  {"ACK_UNCOMMITTED", 45}, {"RESULTS_FORGOTTEN", 5}, {"CAUSE_UNPINNED", 5}, {"DELIVER_ERASED", 105},
 };
 
 double clock_seconds() {

@@ -122,6 +122,7 @@ member::member(const member_options& options, steady_ms now, wall_ms wall) : nod
   replicator_options how;
   how.store = options_of(options);
   how.store.early_answers = !older_;
+  how.store.readers = readers_;
   how.store.window_bytes_max = options.frame.window_bytes_max;
   how.node = name_of(node_);
   how.reads = older_ ? level_first : level_newest;
@@ -143,6 +144,8 @@ void member::receive(std::size_t from, const wire_frame& frame) {
     throw finding("a frame of a node cannot be read: " + render(decoded.error()));
   if (older_ && std::holds_alternative<peer::vitals>(decoded->body))
     throw finding("a node of the release before is sent a frame that it does not know");
+  if (auto* said = std::get_if<peer::consensus>(&decoded->body); said != nullptr && older_)
+    said->is_commit_notice = said->commit_can_wait = false;
   software_->receive(name_of(from), std::move(*decoded));
 }
 void member::link_up(std::size_t peer, steady_ms now) { software_->link_up(name_of(peer), now); }

@@ -2,6 +2,7 @@
 // MEMBER: the product in one node, from a start to its end. The only part of the simulator that knows how the product is
 // driven.
 
+#include "actors/delivery/inbox_readers.hpp"
 #include "storage/cluster/replicator.hpp"
 #include "tests/simulation/decisions.hpp"
 #include "tests/simulation/judge.hpp"
@@ -60,6 +61,9 @@ public:
               const storage::early_answers& answered);
   log_index applied() const { return software_->applied(); }
   log_index promised() const { return software_->promised(); }
+  inbox_readers& readers() const { return *readers_; }
+  /// The newest entry that was offered to a reader.
+  log_index offered() const { return barrier_->promised(); }
   steady_ms next_timeout() const;
 
   /// What an operator does whose node is not what it should be: adds it, or makes it vote.
@@ -82,6 +86,8 @@ public:
 private:
   std::size_t node_;
   bool older_;
+  std::shared_ptr<read_barrier> barrier_ = std::make_shared<read_barrier>();
+  std::shared_ptr<inbox_readers> readers_ = std::make_shared<inbox_readers>(barrier_);
   std::unique_ptr<storage::replicator> software_;
 };
 

@@ -211,6 +211,8 @@ void world::after_turn(node& x, member::turned done) {
         std::to_string(done.frames.size()) + ", answers " + std::to_string(done.answers.size()));
   note(x, seen);
   judge_.after_turn(seen);
+  if (x.software->offered() > judge_.committed())
+    throw finding(node_name(x.number) + " delivers a message that is not committed");
   if (!done.refused.empty())
     throw finding(node_name(x.number) + " refuses what an honest node has sent: " + done.refused.front());
   if (done.fenced && x.rolled_back) {

@@ -57,6 +57,11 @@ void add_replay_commands(CLI::App& app, invocation& call);    // replay, capture
 void add_data_commands(CLI::App& app, invocation& call);      // log, verify, status
 void add_backup_commands(CLI::App& app, invocation& call);    // backup
 void add_restore_command(CLI::App& app, invocation& call);    // restore
+void add_backups_command(CLI::App& app, invocation& call);    // backups
+void add_bucket_commands(CLI::App& app, invocation& call);    // bucket
+void add_cluster_init_command(CLI::App& cluster, invocation& call);
+void add_invite_command(CLI::App& cluster, invocation& call);
+const CLI::App* add_join_command(CLI::App& node, invocation& call);
 void add_erasures_command(CLI::App& retention, invocation& call);
 void add_files_command(CLI::App& cluster, invocation& call);
 void add_encryption_commands(CLI::App& app, invocation& call);  // encryption

@@ -1,4 +1,3 @@
-#include "tools/cli/bucket_command.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/node_list.hpp"
 #include "tools/cli/option_rules.hpp"
@@ -108,6 +107,7 @@ int run(int argc, char** argv) {
   add_replay_commands(app, call);
   add_data_commands(app, call);
   add_backup_commands(app, call);
+  add_backups_command(app, call);
   add_restore_command(app, call);
   add_archive_command(app, call);
   add_bucket_commands(app, call);

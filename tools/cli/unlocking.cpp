@@ -4,6 +4,7 @@
 #include "storage/metadata/running_writer.hpp"
 #include "storage/setup/encryption.hpp"
 #include "messages/envelope/saved_text.hpp"
+#include "storage/setup/secret_mode.hpp"
 #include "storage/tables/tables.hpp"
 
 #include <algorithm>
@@ -52,12 +53,6 @@ result<secret_bytes> ask_on_terminal(const std::string& question) {
   return line;
 }
 
-/// systemd puts credentials where nobody but the unit's user can reach them. There the group's bits are the mask of an access list.
-bool is_credential(const std::string& file) {
-  const auto* directory = std::getenv("CREDENTIALS_DIRECTORY");
-  return file.starts_with("/run/credentials/") || (directory != nullptr && file.starts_with(std::string(directory) + "/"));
-}
-
 result<secret_bytes> read_from(const std::string& file) {
   const descriptor in{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
   struct stat about {};
@@ -65,7 +60,7 @@ result<secret_bytes> read_from(const std::string& file) {
     return fail(ec::configuration, file + ": " + std::strerror(errno));
   if (S_ISDIR(about.st_mode))
     return fail(ec::configuration, file + " is a directory; name the file that holds the key or the passphrase");
-  if (S_ISREG(about.st_mode) && (about.st_mode & (is_credential(file) ? 07U : 077U)) != 0)
+  if (S_ISREG(about.st_mode) && is_secret_exposed(file, static_cast<std::filesystem::perms>(about.st_mode & 0777U)))
     return fail(ec::configuration, "other users can read the key or passphrase; run: chmod 600 " + file);
   return read_line(in.get());
 }

@@ -11,7 +11,7 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t turns_ahead = 16; ///< for each turn that the program runs at once, so that it never waits for us
+constexpr std::size_t turns_ahead = 32; ///< for each turn that the program runs at once, so that it never waits for us
 constexpr std::size_t turns_ahead_max = 64;
 
 } // namespace

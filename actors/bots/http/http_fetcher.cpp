@@ -62,7 +62,7 @@ public:
     return std::nullopt;
   }
 
-  /// Nothing: it goes on at another address; prepare() again.
+  /// Returns nullopt if the request continues at another address; call prepare() again.
   std::optional<bot_fetched> finish(CURLcode code) {
     if (code != CURLE_OK && !addresses_.barred.empty() && !addresses_.has_allowed)
       return end(fetch_end::refused, host_ + " is at " + addresses_.barred + ", which is private; if that is meant: " +
@@ -152,7 +152,7 @@ private:
     addresses_ = {[this](const std::string& address) { return grants_.allows_address(address); }};
     const auto set = [&](CURLoption option, auto to) { curl_easy_setopt(handle(), option, to); };
     net::set_untrusted_target(handle(), request.url, "https", addresses_);
-    set(CURLOPT_FORBID_REUSE, 1L); // each connection is judged by the grants of its request
+    set(CURLOPT_FORBID_REUSE, 1L); // each connection is checked against the grants of its request
     set(CURLOPT_FRESH_CONNECT, 1L);
     set(CURLOPT_TIMEOUT_MS, std::max(1L, std::chrono::ceil<std::chrono::milliseconds>(until_ - now).count()));
     set(CURLOPT_HTTPHEADER, headers_.get());

@@ -6,7 +6,7 @@
 namespace signet {
 namespace {
 
-// How the C library and the runtimes of docs/sandbox.md report each failure.
+// How the C library and the runtimes of docs/bots/sandbox.md report each failure.
 constexpr std::string_view open_file_failures[] = {"EMFILE", "Too many open files", "too many open files"};
 constexpr std::string_view thread_failures[] = {"can't start new thread",         "can't create Thread",
                                                 "unable to create native thread", "failed to create new OS thread",

@@ -1,5 +1,5 @@
 #pragma once
-// The limits of a bot's process. docs/sandbox.md lists them.
+// The limits of a bot's process. docs/reference/bot-limits.md lists them.
 
 #include <chrono>
 #include <cstdint>

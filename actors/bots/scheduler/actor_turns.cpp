@@ -116,7 +116,7 @@ public:
       const auto* to = mail.bot.empty() ? &context_.standing : other ? &*other : nullptr;
       if (to == nullptr && mail.answers() && !(mail.cancels && mail.call == 0)) // its bot was removed
         continue;
-      if (auto wrong = bots::judge_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
+      if (auto wrong = bots::validate_mail_address(mail, to ? &to->program.actors : nullptr); wrong || !to)
         return wrong;
       auto& out = turn_.mail.emplace_back(
           bot_mail{to->id,
@@ -273,7 +273,7 @@ private:
     const journal none;
     const auto& before = turn_.marks.resumes ? inputs_.journal : none;
     const auto size_bytes = before.size_bytes + bots::size_of(step);
-    if (auto excess = bots::judge_journal_size(size_bytes, result_.journal->resumable))
+    if (auto excess = bots::validate_journal_size(size_bytes, result_.journal->resumable))
       return excess;
     const auto* came = std::get_if<bots::actor_mail>(&inputs_.content.what);
     const auto sender = about(came != nullptr && came->personal ? came->about : permalink{});
@@ -439,7 +439,7 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
     turn.pause = result.rule.pause.value_or(turn.pause) && !(turn.span && turn.span->is_killed);
   } else {
     if (auto wrong =
-            bots::judge_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
+            bots::validate_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
       return wrong;
     if (result.state)
       turn.state = bot_memory{result.state->json, result.state->data};
@@ -454,7 +454,7 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
     return std::nullopt;
   if (!context.has_journals && context.reads.level() == level_first)
     return "actors and tables need all nodes of the cluster at this release; finish the upgrade";
-  auto excess = judge_size(turn, result.messages);
+  auto excess = validate_turn_size(turn, result.messages);
   if (!excess)
     writer.cache_handler();
   return excess;

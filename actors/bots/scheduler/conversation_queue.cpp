@@ -279,10 +279,15 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
     final_checkpoints->move_results_to_rows(turn);
   if (context_.has_journals && turn.what != bot_turn::outcome::failed)
     set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
+  // Mail waits only if its sender's kind has the backlog, which must not delay other kinds.
+  const bool can_wait = turn.what == bot_turn::outcome::done && messages.empty() && turn.timers.empty() &&
+                        results.empty() &&
+                        (turn.mail.empty() || ready_.size_of(kind_of(where.party.actor)) >= context_.rules.backlog_min);
   const auto& added = unwritten_.push({.turn = std::move(turn),
                                        .messages = std::move(messages),
                                        .checkpoints = std::move(checkpoints),
-                                       .results = std::move(results)});
+                                       .results = std::move(results),
+                                       .can_wait = can_wait});
   where.follow_turn(context_, added.turn);
   steps_.follow_ended(added.turn);
   if (!where.party.work.suspended)

@@ -15,7 +15,7 @@ class ready_queue {
 public:
   /// `kind` is empty for the conversation with a person.
   void push(const permalink& user, std::string_view kind);
-  /// Removes the oldest conversation of the next kind. `fits` may pass over some, which keep their places.
+  /// Removes the oldest conversation of the next kind. Those that `fits` rejects keep their places.
   std::optional<permalink> take(const std::function<bool(const permalink&)>& fits = {});
   std::size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }

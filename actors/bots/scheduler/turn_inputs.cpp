@@ -132,15 +132,15 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
       is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
   const auto& steps = inputs.journal.steps;
   const bool times_out = is_timeout_of_question(inputs, cause);
-  auto start = bots::judge_start(inputs.content.what, {.has_journals = context.has_journals,
-                                                       .is_retry = cause.letter != 0,
-                                                       .is_calling = where.party.calling && !is_erased,
-                                                       .is_deadline = cause.timer == deadline_timer || times_out,
-                                                       .follows_retry = inputs.content.follows_retry,
-                                                       .has_journal = inputs.invocation.has_value(),
-                                                       .last_step = steps.empty() ? nullptr : &steps.back(),
-                                                       .last_number = inputs.journal.last_number,
-                                                       .is_cancelled = is_cancelled(inputs, cause)});
+  auto start = bots::decide_turn_start(inputs.content.what, {.has_journals = context.has_journals,
+                                                             .is_retry = cause.letter != 0,
+                                                             .is_calling = where.party.calling && !is_erased,
+                                                             .is_deadline = cause.timer == deadline_timer || times_out,
+                                                             .follows_retry = inputs.content.follows_retry,
+                                                             .has_journal = inputs.invocation.has_value(),
+                                                             .last_step = steps.empty() ? nullptr : &steps.back(),
+                                                             .last_number = inputs.journal.last_number,
+                                                             .is_cancelled = is_cancelled(inputs, cause)});
   if ((is_erased && start.what != bots::turn_start::kind::is_late) || (cause.timer == ask_timer && !times_out))
     start = {bots::turn_start::kind::is_skipped};
   turn.marks.resumes = start.what == bots::turn_start::kind::resumes;

@@ -66,10 +66,10 @@ std::optional<std::string> judge_result(const bots::turn_result& result) {
   for (const auto& timer : result.timers)
     turn.timers.push_back({timer.name, {}, timer.payload});
   const auto excess = bots::find_excess_of_actors(result);
-  return excess ? excess : judge_size(turn, result.messages);
+  return excess ? excess : validate_turn_size(turn, result.messages);
 }
 
-std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages) {
+std::optional<std::string> validate_turn_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages) {
   if (const auto size = size_of(turn, messages); size > bot_turn_bytes_max)
     return "everything that it did takes " + std::to_string(size) + " bytes; the limit is " + std::to_string(bot_turn_bytes_max);
   return std::nullopt;

@@ -8,7 +8,7 @@ namespace signet {
 
 /// Nothing: it is within its limits. Else a sentence for the bot's author.
 std::optional<std::string> judge_result(const bots::turn_result& result);
-std::optional<std::string> judge_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages);
+std::optional<std::string> validate_turn_size(const bot_turn& turn, const std::vector<bots::outgoing>& messages);
 /// Whether the outside calls alone are within theirs: they count also for a failed turn.
 bool outside_fits(const bots::turn_result& result);
 bool outside_fits(const std::vector<bot_outside_call>& calls);

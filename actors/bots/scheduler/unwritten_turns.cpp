@@ -23,9 +23,12 @@ bool unwritten_turns::has_handled(const permalink& user, const bot_cause& cause)
   });
 }
 
-steady_ms unwritten_turns::write_at() const {
+steady_ms unwritten_turns::write_at(std::size_t ready) const {
   if (turns_.empty())
     return never;
+  const bool is_small = turns_.size() < context_.rules.unwritten_max / 4 && size_bytes_ < bot_entry_bytes_full / 4;
+  if (ready >= context_.rules.backlog_min && is_small && std::ranges::all_of(turns_, &ended_turn::can_wait))
+    return turns_.front().ended_at + context_.rules.backlog_delay_ms;
   const auto is_outcome = [](const ended_turn& each) {
     return std::ranges::any_of(each.turn.timers, is_step_outcome, &bot_timer::name);
   };

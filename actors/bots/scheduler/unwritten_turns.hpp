@@ -16,6 +16,7 @@ struct ended_turn {
   // As they were before the results were moved to rows, because apply may refuse the turn.
   std::optional<turn_checkpoints> checkpoints{};
   std::vector<bot_outside_call> results{};
+  bool can_wait = false; ///< for more turns of a backlog, to share their commit
   steady_ms ended_at{};
 };
 
@@ -35,8 +36,8 @@ public:
   /// The store still lists a cause whose turn is not durable yet, and a timer that such a turn has changed.
   bool has_handled(const permalink& user, const bot_cause& cause) const;
   /// When they are to be proposed. The outcome of a step waits briefly, so that it shares a commit with the turn that
-  /// it causes.
-  steady_ms write_at() const;
+  /// it causes. So do turns that can wait, while many conversations are `ready`, because more turns will follow.
+  steady_ms write_at(std::size_t ready) const;
 
   const ended_turn& push(ended_turn ended);
   ended_turn pop();

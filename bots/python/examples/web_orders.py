@@ -1,6 +1,6 @@
 """Orders that are used only over HTTP: a signed webhook pays, a callback approves a refund, and a report streams progress.
 
-It needs the settings `webhook_secret` and `callback_url`. docs/actors-http.md shows the requests.
+It needs the settings `webhook_secret` and `callback_url`. docs/bots/actors-http.md shows the requests.
 """
 import hmac
 

@@ -14,7 +14,7 @@ A handler runs once for each event in a conversation or an actor, and everything
 of the event log. If it raises, nothing of that has happened, and it runs again later. So it keeps nothing in memory, takes
 the time and random numbers from `c`, and reaches other services only through `c.run`, `c.effect` and `c.http`.
 
-docs/actors.md, docs/steps.md and docs/workflows.md describe actors and waits. signet_testing is the test environment.
+docs/bots/actors.md, docs/bots/steps.md and docs/bots/workflows.md describe actors and waits. signet_testing is the test environment.
 """
 from .bot import Bot, Kind
 from .context import Context

@@ -14,8 +14,8 @@
 
 namespace signet::bots {
 
-/// Thrown by a handler to say why it failed: the sentence stands in the dead letter and in the operator's log, so no
-/// message content belongs in it. Of other exceptions than std:: ones only the type is kept.
+/// Thrown by a handler to say why it failed. The text appears in the dead letter and in the operator's log, so it must
+/// not contain message content. For exceptions other than std:: ones, only the type is recorded.
 class error : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
@@ -78,10 +78,9 @@ private:
 ///     c.reply(std::string{person.getName().cStr()} + " of " + std::string{city});
 ///   });
 ///
-/// Waiting ends the turn, and what was done so far is in the log. When a message of the type comes that is waited for,
-/// the handler runs again from its beginning: it is given the same answers, times, random numbers and states as before,
-/// what it does again has no effect, and behind the last co_await it goes on. So all rules for handlers hold, and three
-/// more:
+/// Waiting ends the turn and commits its effects to the log. When a message of the awaited type arrives, the handler is
+/// replayed from the start with the same answers, times, random numbers and states. Replayed actions have no effect,
+/// and execution continues after the last co_await. So all rules for handlers apply, and three more:
 /// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
 /// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their
 ///   handlers. If an answer is refused, it is waited for again.
@@ -138,7 +137,7 @@ private:
 
 /// What a handler is given: its conversation, at this moment. Lives for one call. Not thread-safe.
 ///
-/// Whatever breaks a limit throws error at once, with the limit in its sentence; all limits stand in signet/turn.hpp.
+/// A call that exceeds a limit immediately throws an error that names the limit. signet/turn.hpp lists all limits.
 class context {
 public:
   context(const context&) = delete;
@@ -374,7 +373,7 @@ public:
   /// What `signet bot config` has set. Without `usual`, throws error if it has not.
   std::string config(std::string_view name, std::optional<std::string_view> usual = {}) const;
 
-  // The world outside.
+  // External side effects.
   /// Does something outside of Signet, once, and remembers the answer (text or any bytes): later attempts and replays
   /// get the answer and do not call. Only here may a handler use clocks, files, sockets. `name` is unique within the
   /// turn; names and answers together take at most 64 KiB. A crash between the call and the log repeats the call. So
@@ -398,7 +397,7 @@ public:
   /// The same, but gives the index and the response of the first to be answered. The turn fails only if all fail.
   std::pair<std::size_t, http_response> http_first(const std::vector<std::pair<std::string, http_request>>& requests);
 
-  // ---- files and objects: docs/files.md
+  // ---- files and objects: docs/reference/bot-files.md
   /// A path at which the file of this message can be read; open it at once. A message without one is refused.
   std::string file();
   /// What its author calls it. Text, never a path.

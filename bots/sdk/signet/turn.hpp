@@ -55,9 +55,9 @@ inline constexpr std::uint32_t contract_of_journals = 3;
 /// same one. A program without a journal sets this timer itself, together with the call. Without a call it is a timer like any other.
 inline constexpr std::string_view call_timer = "signet:call";
 
-/// Requests that the node answers itself, and the setting that names the directory of files: docs/files.md.
+/// Requests that the node answers itself, and the setting that names the directory of files: docs/reference/bot-files.md.
 inline constexpr std::string_view file_url = "signet:file/", object_url = "signet:object/", files_setting = "signet:files";
-/// The request by which a handler runs a query of an actor: docs/workflows.md.
+/// The request by which a handler runs a query of an actor: docs/reference/bot-protocol/actors.md.
 inline constexpr std::string_view query_url = "signet:query/";
 
 /// Which version of an object a message carries. Number 0: none.

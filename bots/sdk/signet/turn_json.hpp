@@ -24,7 +24,7 @@
 //                          "seal"     [0,1]: messages to be sealed: 0 is the one that came, 1 the first of "send"
 //                          "outside"  [{"name","answer"|"base64"}]: everything done outside, those of the request included
 //                          "error"    one line; with "trace" if there is more to say. Nothing else counts then but "outside"
-// Actors, tables, rules for failures, settings, HTTP and journals add fields: docs/actors.md.
+// Actors, tables, rules for failures, settings, HTTP and journals add fields: docs/reference/bot-protocol/README.md.
 // Unknown fields of a request are to be ignored; unknown fields of a result are an error of the program. Numbers are whole
 // and written without point or exponent; values nest at most 64 deep, and no object has more than 2048 names.
 

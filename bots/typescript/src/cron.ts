@@ -1,4 +1,4 @@
-// Cron rules: docs/workflows.md.
+// Cron rules: docs/bots/schedules.md.
 import { BotError } from './errors.js'
 
 export interface CronRule {

@@ -1,4 +1,4 @@
-// The progress of one wait, from the turn that starts it to the turn that ends it: docs/workflows.md.
+// The progress of one wait, from the turn that starts it to the turn that ends it: docs/reference/bot-protocol/journals.md.
 import { CallFailed } from './errors.js'
 import { GroupCalls, countUp } from './group-calls.js'
 import type { Member, MemberOutcome } from './member.js'

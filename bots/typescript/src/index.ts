@@ -1,4 +1,4 @@
-// Bots for Signet in TypeScript: docs/typescript.md.
+// Bots for Signet in TypeScript: docs/bots/typescript.md.
 export type { ObjectVersion } from './attachments.js'
 export { Bot, type BotOptions, type Program } from './bot.js'
 export type { Body } from './bytes.js'

@@ -1,4 +1,4 @@
-// The JSON protocol between a node and a program: docs/bots.md, docs/actors.md, docs/invocations.md and docs/workflows.md.
+// The JSON protocol between a node and a program: docs/reference/bot-protocol/README.md.
 
 export const CONTRACT = 3
 export const DEADLINE_TIMER = 'signet:call'

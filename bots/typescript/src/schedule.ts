@@ -1,4 +1,4 @@
-// When a recurring timer is due: docs/workflows.md. tests/vectors/schedules.json has the cases that the node passes too.
+// When a recurring timer is due: docs/bots/schedules.md. tests/vectors/schedules.json has the cases that the node passes too.
 import { invalidRule, parseCron, type CronRule } from './cron.js'
 import { BotError } from './errors.js'
 import type { TimerChange } from './protocol.js'

@@ -1,5 +1,6 @@
 #pragma once
-// The Signet client library: signed and private messages and files, with failover. The guide is docs/cpp-client.md.
+// The Signet client library: signed and private messages and files, with failover. The guide is
+// docs/clients/cpp-client.md.
 
 #include <chrono>
 #include <cstdint>

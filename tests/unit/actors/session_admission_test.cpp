@@ -264,7 +264,7 @@ BOOST_AUTO_TEST_CASE(idle_sessions_come_due_in_order_of_time_unless_their_client
 // ---- names of security events
 
 BOOST_AUTO_TEST_CASE(every_kind_of_security_event_has_a_name_and_a_line_in_the_document) {
-  std::ifstream file{SIGNET_SOURCE_DIR "/docs/security-events.md"};
+  std::ifstream file{SIGNET_SOURCE_DIR "/docs/security/security-events.md"};
   std::stringstream text;
   text << file.rdbuf();
   std::set<std::string_view> names;

@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(a_batch_of_messages_is_handled_one_by_one) {
 
 BOOST_AUTO_TEST_CASE(no_more_than_the_program_can_take_runs_at_once) {
   bots::program_manifest says;
-  says.parallel = 2;
+  says.parallel = 1;
   stage s{echo, says};
   for (int i = 0; i < 40; ++i) {
     s.people.push_back(s.world.join());

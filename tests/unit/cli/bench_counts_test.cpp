@@ -1,4 +1,4 @@
-#include "tools/cli/bench_counts.hpp"
+#include "tools/cli/bench/bench_counts.hpp"
 
 #include <algorithm>
 #include <boost/test/unit_test.hpp>

@@ -3,7 +3,7 @@
 #include "clients/cpp/client.hpp"
 #include "gateway/http/exchange.hpp"
 #include "messages/events.hpp"
-#include "tools/cli/bot_start_check.hpp"
+#include "tools/cli/bots/bot_start_check.hpp"
 #include "tools/cli/output.hpp"
 
 #include <boost/test/unit_test.hpp>

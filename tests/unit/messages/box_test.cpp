@@ -11,7 +11,7 @@ namespace {
 
 struct box_vectors {
   nlohmann::json all = nlohmann::json::parse(std::ifstream{SIGNET_SOURCE_DIR "/tests/vectors/private/boxes.json"});
-  reading_secret mine{secret_bytes::copy_of(raw(all["reading_secret"]))};
+  encryption_secret mine{secret_bytes::copy_of(raw(all["reading_secret"]))};
 
   static bytes raw(const nlohmann::json& hex) { return from_hex(hex.get<std::string>()).value(); }
   static public_key signer(const nlohmann::json& at) { return *public_key::from(raw(at["signingKey"])); }

@@ -1,11 +1,24 @@
 // What a message costs in commits and round trips, counted in virtual time.
 
-#include "storage/replica/apply_delay.hpp"
+#include "storage/replica/local_readers.hpp"
 #include "tests/support/replicator_world.hpp"
 #include "tests/support/view_world.hpp"
 
 namespace signet::storage {
 namespace {
+
+/// Reads every inbox once it is attached, and records the positions that it is offered.
+struct recording_reader final : local_readers {
+  bool is_attached = false;
+  std::vector<std::uint64_t> positions;
+
+  bool empty() const override { return !is_attached; }
+  bool contains(const permalink&) const override { return is_attached; }
+  void offer(const read_txn& effects, log_index, const permalink& who, inbox_position first) override {
+    for (; first <= read_inbox_head(effects, who); first = next(first))
+      positions.push_back(value(first));
+  }
+};
 
 /// Three nodes that are 1 ms apart, and an author who writes to herself.
 struct authoring {
@@ -13,18 +26,51 @@ struct authoring {
   signet::testing::seeded_random random{3};
   signet::testing::person author = signet::testing::person::make(random);
   std::uint64_t asked = 0;
-  std::string leader = w.wait_for_leader();
+  std::string leader;
+  std::map<std::string, std::shared_ptr<recording_reader>> readers;
+  std::size_t frames = 0; ///< of consensus and forwarding, without the periodic ones that compare the nodes
 
   authoring() {
+    for (auto& [name, node] : w.nodes) {
+      w.kill(name);
+      node.options.store.readers = readers[name] = std::make_shared<recording_reader>();
+      w.start(name);
+    }
+    leader = w.wait_for_leader();
     w.overtaking = false;
     w.delay_ms = 1;
     BOOST_REQUIRE(ask(leader, author.entry()).outcome->code == ec::ok);
     w.run(2'000);
   }
 
-  testing::world_answer ask(const std::string& node, bytes entry) {
+  void settle() { w.run(commit_notice_delay_ms + apply_delay_ms + 5); }
+
+  void start_counting() {
+    for (auto& [name, node] : w.nodes)
+      node.commits = 0;
+    frames = 0;
+    w.lose = [this](const std::string&, const outgoing_frame& frame) {
+      const auto& body = frame.what.body;
+      frames += !std::holds_alternative<peer::checkpoint>(body) && !std::holds_alternative<peer::vitals>(body);
+      return false;
+    };
+  }
+
+  /// Sends one message after the other, and counts from the first one on.
+  void send_in_turn(const std::string& from, std::size_t messages) {
+    start_counting();
+    for (std::size_t i = 0; i < messages; ++i)
+      BOOST_REQUIRE(ask(from, next_batch()).outcome->all_good());
+    settle();
+  }
+
+  void propose(const std::string& node, bytes entry) {
     auto& at = w.nodes.at(node);
     at.asked[at.running->propose({share(std::move(entry)), false, true}, steady_ms{w.now}).value()] = ++asked;
+  }
+
+  testing::world_answer ask(const std::string& node, bytes entry) {
+    propose(node, std::move(entry));
     BOOST_REQUIRE(w.run_until([&] { return w.answer_of(asked) != nullptr; }, 1'000));
     return *w.answer_of(asked);
   }
@@ -60,7 +106,7 @@ std::size_t committed_in_a_round_trip(std::size_t entries) {
 BOOST_AUTO_TEST_SUITE(commit_path)
 
 BOOST_FIXTURE_TEST_CASE(a_message_is_answered_after_one_commit_on_any_node, authoring) {
-  for (int round = 0; round < 4; ++round) // with and without a delayed apply
+  for (int round = 0; round < 2; ++round)
     for (const auto& node : {leader, w.another(leader)}) {
       const auto before = w.nodes.at(node).commits;
       const auto answer = ask(node, next_batch());
@@ -68,25 +114,105 @@ BOOST_FIXTURE_TEST_CASE(a_message_is_answered_after_one_commit_on_any_node, auth
       BOOST_TEST(answer.commits == before + 1);
       BOOST_TEST(value(answer.applied) < value(answer.outcome->index));
       BOOST_TEST(value(w.nodes.at(node).running->promised()) == value(answer.outcome->index));
-      w.run(apply_delay::wait_ms + 1);
+      w.run(apply_delay_ms + 1);
       BOOST_TEST(inbox_at(node) == asked - 1);
-      w.run(20);
+      settle();
     }
   w.check_agreement();
 }
 
-BOOST_FIXTURE_TEST_CASE(consecutive_messages_cost_each_node_one_commit, authoring) {
-  constexpr std::size_t messages = 50;
-  for (auto& [name, node] : w.nodes)
-    node.commits = 0;
-  for (std::size_t i = 0; i < messages; ++i)
-    BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
-  w.run(20);
-  for (const auto& [name, node] : w.nodes) {
-    BOOST_TEST(node.commits == messages + 1, name << " made " << node.commits << " commits");
-    BOOST_TEST(inbox_at(name) == messages);
+BOOST_FIXTURE_TEST_CASE(a_message_costs_one_entry_one_commit_on_each_node_and_few_frames, authoring) {
+  constexpr std::size_t messages = 100, other_frames_max = 12; // the last notices, and a heartbeat at either end
+  for (const auto& [from, frames_each] : {std::pair{leader, 4U}, std::pair{w.another(leader), 7U}}) {
+    const auto before = w.nodes.at(from).running->applied();
+    readers.at(from)->is_attached = true;
+    send_in_turn(from, messages);
+    readers.at(from)->is_attached = false;
+    BOOST_TEST(readers.at(from)->positions.size() == messages);
+    BOOST_TEST(frames <= frames_each * messages + other_frames_max);
+    for (const auto& [name, node] : w.nodes) {
+      BOOST_TEST(node.commits == messages + 1, name << " made " << node.commits << " commits");
+      BOOST_TEST(value(node.running->applied()) == value(before) + messages);
+      BOOST_TEST(inbox_at(name) == asked - 1);
+    }
   }
   w.check_agreement();
+}
+
+// A note takes the place of the bot's commit: the leader proposes both, and neither is applied with a delay.
+BOOST_FIXTURE_TEST_CASE(a_request_and_its_reply_cost_few_frames_and_commits, authoring) {
+  constexpr std::size_t requests = 50, frames_each = 10, other_frames_max = 12;
+  start_counting();
+  for (std::uint64_t number = 1; number <= requests; ++number) {
+    BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
+    w.nodes.at(leader).running->request_apply(); // the bot reads the request from the store
+    w.turn(w.nodes.at(leader));
+    BOOST_REQUIRE(ask(leader, testing::note(number)).outcome.has_value());
+  }
+  settle();
+  BOOST_TEST(frames <= frames_each * requests + other_frames_max);
+  for (const auto& [name, node] : w.nodes)
+    BOOST_TEST(node.commits <= (name == leader ? 4 : 3) * requests + 1);
+  w.check_agreement();
+}
+
+BOOST_FIXTURE_TEST_CASE(readers_on_every_node_get_a_message_before_it_is_applied_and_only_once, authoring) {
+  for (const auto& [name, reader] : readers)
+    reader->is_attached = true;
+  (void)ask(leader, next_batch());
+  w.run(2);
+  for (const auto& [name, reader] : readers) {
+    BOOST_TEST(reader->positions.size() == 1U);
+    BOOST_TEST(inbox_at(name) == 0U);
+  }
+  send_in_turn(leader, 7);
+  for (const auto& [name, reader] : readers)
+    BOOST_TEST(reader->positions == (std::vector<std::uint64_t>{1, 2, 3, 4, 5, 6, 7, 8}));
+}
+
+BOOST_FIXTURE_TEST_CASE(no_reader_gets_a_message_that_lacks_a_quorum, authoring) {
+  readers.at(leader)->is_attached = true;
+  w.lose = [](const std::string&, const outgoing_frame&) { return true; };
+  propose(leader, next_batch());
+  settle();
+  BOOST_TEST(readers.at(leader)->positions.empty());
+}
+
+BOOST_FIXTURE_TEST_CASE(no_message_is_offered_while_another_kind_of_entry_follows_it, authoring) {
+  readers.at(leader)->is_attached = true;
+  propose(leader, next_batch());
+  w.run(1);
+  (void)ask(leader, testing::note(1));
+  BOOST_TEST(readers.at(leader)->positions.empty());
+  BOOST_TEST(inbox_at(leader) == 1U);
+}
+
+BOOST_FIXTURE_TEST_CASE(requests_at_an_idle_follower_wait_for_what_it_knows_to_be_committed, authoring) {
+  const auto index = ask(leader, next_batch()).outcome->index;
+  w.run(commit_notice_delay_ms + 2);
+  BOOST_TEST(value(w.nodes.at(w.another(leader)).running->promised()) == value(index));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_proposal_whose_place_died_with_the_leader_is_sent_again, authoring) {
+  const auto follower = w.another(leader);
+  w.lose = [&](const std::string& from, const outgoing_frame& frame) {
+    return from == leader && std::holds_alternative<peer::consensus>(frame.what.body);
+  };
+  for (std::uint64_t number = 1; number <= 3; ++number)
+    propose(leader, testing::note(number));
+  propose(follower, next_batch());
+  w.run(5);
+  w.kill(leader);
+  BOOST_REQUIRE(w.run_until([&] { return w.answer_of(asked) != nullptr; }, 5'000));
+  BOOST_TEST(w.answer_of(asked)->outcome.value().all_good());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_request_for_the_store_ends_the_delay, authoring) {
+  (void)ask(leader, next_batch());
+  BOOST_TEST(inbox_at(leader) == 0U);
+  w.nodes.at(leader).running->request_apply();
+  w.turn(w.nodes.at(leader));
+  BOOST_TEST(inbox_at(leader) == 1U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_refusal_and_any_other_entry_are_answered_only_when_they_are_visible, authoring) {
@@ -115,28 +241,18 @@ BOOST_FIXTURE_TEST_CASE(what_was_promised_is_applied_although_the_disk_has_fille
   BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
   BOOST_TEST(inbox_at(leader) == 0U);
   w.disk_free_bytes[leader] = 0;
-  w.run(apply_delay::wait_ms + 1);
+  w.run(apply_delay_ms + 1);
   BOOST_TEST(inbox_at(leader) == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(waiting_in_vain_becomes_rare_and_one_success_restores_it) {
-  apply_delay delay;
-  steady_ms now{1'000};
-  std::size_t waits = 0;
-  const auto opportunity = [&](bool append_follows) {
-    now = now + 100;
-    const bool waited = delay.should_wait(now);
-    waits += waited;
-    BOOST_TEST((!waited || !delay.should_wait(now + apply_delay::wait_ms)));
-    delay.end(append_follows);
-  };
-  for (int i = 0; i < 1'000; ++i)
-    opportunity(false);
-  BOOST_TEST(waits < 25U);
-  waits = 0;
-  for (int i = 0; i < 1'000; ++i)
-    opportunity(true);
-  BOOST_TEST(waits >= 1'000 - apply_delay::skipped_max);
+BOOST_FIXTURE_TEST_CASE(other_entries_wait_until_the_disk_has_space_for_their_effects, authoring) {
+  const auto follower = w.another(leader);
+  const auto index = ask(leader, testing::note(1)).outcome->index;
+  w.disk_free_bytes[follower] = 200U << 10;
+  settle();
+  BOOST_TEST(value(w.nodes.at(follower).running->applied()) < value(index));
+  w.disk_free_bytes.clear();
+  BOOST_TEST(w.run_until([&] { return w.nodes.at(follower).running->applied() >= index; }, 1'000));
 }
 
 BOOST_AUTO_TEST_CASE(a_long_link_carries_thousands_of_entries_in_one_round_trip) {

@@ -136,6 +136,7 @@ BOOST_AUTO_TEST_CASE(a_leader_without_room_hands_over_and_nobody_is_refused) {
     w.free.clear();
     w.run(3'000);
     BOOST_TEST((w.told(leader, 4) == ec::ok));
+    w.run(100);
     w.check_agreement();
   }
 }

@@ -211,7 +211,7 @@ BOOST_AUTO_TEST_CASE(a_message_to_many_is_unread_while_one_has_not_read_it) {
 BOOST_AUTO_TEST_CASE(rules_say_otherwise) {
   const auto login = log_in();
   for (const auto rules :
-       {retention_ttls{.records = 0}, retention_ttls{.events = said_for_ever}, retention_ttls{.events = 500 * day_s}}) {
+       {retention_ttls{.records = 0}, retention_ttls{.events = ttl_forever}, retention_ttls{.events = 500 * day_s}}) {
     rule(rules);
     age(150 * day_s);
     BOOST_TEST(stands(login));

@@ -181,6 +181,8 @@ struct sample {
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
     world.apply(retention_entry({.what = kind::person, .node = "a", .who = world.join().id()}));  // its purge stays queued
     world.apply(level_raised_entry(4));  // lists the open invocations
+    for (int i = 0; i < 2; ++i)  // the second redacts the first
+      world.apply(push_changed_entry({alice.id(), alice.device(), true, bytes(8, 1)}));
   }
 
   /// Rows of records that are pruned, and still lie in the log.

@@ -38,7 +38,7 @@ status try_permissions(storage::s3::client& bucket) {
       .and_then([&](const auto& left) { return expect(left.empty(), " was deleted, but is still listed"); });
 }
 
-finding judge_bucket_clock(std::chrono::seconds skew) {
+finding check_bucket_clock(std::chrono::seconds skew) {
   constexpr std::int64_t warning_s = 60, refused_s = 15 * 60;
   const auto by_s = std::abs(skew.count());
   if (by_s <= warning_s)
@@ -48,7 +48,7 @@ finding judge_bucket_clock(std::chrono::seconds skew) {
               " s, and S3 refuses requests from 15 minutes on; correct the clock"};
 }
 
-finding judge_versioning(storage::s3::client& bucket) {
+finding check_bucket_versioning(storage::s3::client& bucket) {
   const auto is_versioned = bucket.is_versioned();
   const auto is_locked = is_versioned.and_then([&](bool is) { return is ? bucket.has_object_lock() : false; });
   if (!is_locked)
@@ -70,7 +70,7 @@ std::optional<cluster_id> cluster_of(const bucket_user& node) {
   return stored && *stored ? std::optional{(*stored)->cluster} : std::nullopt;
 }
 
-finding judge_owner(storage::s3::client& bucket, const bucket_user& node) {
+finding check_bucket_owner(storage::s3::client& bucket, const bucket_user& node) {
   constexpr const char* check = "bucket-owner";
   const auto url = bucket.where().url_of();
   const auto found = storage::s3::read_owner(bucket);
@@ -116,7 +116,8 @@ std::vector<std::string> bucket_locations(const bucket_user& node) {
   std::vector<std::string> out;
   for (const auto& each : {node.settings.backup.location, files_location(node)}) {
     const auto where = storage::s3::parse_location(each);
-    if (const auto url = where ? where->url_of() : each; !each.empty() && std::ranges::count(out, url) == 0)
+    if (const auto url = where ? where->url_of() : each;
+        storage::s3::is_location(each) && std::ranges::count(out, url) == 0)
       out.push_back(url);
   }
   return out;
@@ -132,11 +133,13 @@ std::vector<finding> examine_bucket(const std::string& url, const bucket_user& n
       usable ? finding{severity::good, "bucket", "the credentials can write, read, list and delete in " + url}
              : finding{severity::problem, "bucket", usable.error().context}};
   if (const auto skew = bucket->clock_skew())
-    out.push_back(judge_bucket_clock(*skew));
-  if (usable)
-    out.push_back(judge_versioning(*bucket));
-  if (usable && node.checks_owner)
-    out.push_back(judge_owner(*bucket, node));
+    out.push_back(check_bucket_clock(*skew));
+  // Object Lock can be the reason why the probe has failed.
+  const bool is_readable = usable || (bucket->clock_skew() && bucket->has_object_lock().value_or(false));
+  if (is_readable)
+    out.push_back(check_bucket_versioning(*bucket));
+  if (is_readable && node.checks_owner)
+    out.push_back(check_bucket_owner(*bucket, node));
   return out;
 }
 

@@ -1,4 +1,4 @@
-// The test environment for bots in TypeScript: docs/typescript.md.
+// The test environment for bots in TypeScript: docs/bots/typescript.md.
 export type { Service, ServiceRequest, ServiceResponse } from './http.js'
 export type { DeadLetter } from './model.js'
 export type { Person } from './person.js'

@@ -1,0 +1,37 @@
+#include "storage/backup/encrypted_document.hpp"
+
+#include <charconv>
+
+namespace signet::storage {
+
+result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with) {
+  const auto heading = std::string{kind} + "-v1\n";
+  const auto key = data_key::generate(system_random());
+  return with.lock(key, system_random()).map([&](const std::string& lock) {
+    auto out = to_bytes(as_bytes(heading + lock + "\n"));
+    append(out, key.encrypt(as_bytes(heading), content, system_random()));
+    return out;
+  });
+}
+
+result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document, const operator_key& with,
+                                      const std::string& name) {
+  const auto text = as_text(document);
+  const auto any_heading = std::string{kind} + "-v", heading = any_heading + "1\n";
+  const auto version = text.starts_with(any_heading) ? text.substr(any_heading.size()) : "";
+  if (unsigned number = 0;
+      std::from_chars(version.data(), version.data() + version.size(), number).ec == std::errc{} && number > 1)
+    return fail(ec::wrong_format, name + " was written by a newer release; restore it with that release");
+  const auto lock_end = text.starts_with(heading) ? text.find('\n', heading.size()) : std::string_view::npos;
+  if (lock_end == std::string_view::npos)
+    return fail(ec::malformed, name + " is damaged, or is of another kind");
+  const auto key = with.unlock(text.substr(heading.size(), lock_end - heading.size()));
+  if (!key)
+    return tl::make_unexpected(key.error());
+  auto plain = key->decrypt(as_bytes(heading), as_bytes(text.substr(lock_end + 1)));
+  if (!plain)
+    return fail(ec::corrupt, name + " is damaged or truncated; use another copy");
+  return std::move(*plain);
+}
+
+} // namespace signet::storage

@@ -1,0 +1,16 @@
+#pragma once
+// A text that a key file or a passphrase encrypts as a whole.
+//
+//   document = heading ‖ lock of the data key (operator_key.hpp) ‖ "\n" ‖ box (data_key.hpp), about the heading
+//   heading  = kind ‖ "-v1\n"
+
+#include "messages/envelope/operator_key.hpp"
+
+namespace signet::storage {
+
+result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with);
+/// `name` is for errors. configuration: it has another key. malformed: it is not of this kind. corrupt, wrong_format.
+result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document, const operator_key& with,
+                                      const std::string& name);
+
+} // namespace signet::storage

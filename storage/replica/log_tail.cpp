@@ -1,0 +1,46 @@
+#include "storage/replica/log_tail.hpp"
+
+#include "messages/entries/entry_reader.hpp"
+#include "storage/lmdb/environment.hpp"
+
+namespace signet::storage {
+namespace {
+
+bool is_plain_traffic(const raft::entry& entry) {
+  if (entry.type != raft::entry_type::command)
+    return false;
+  const auto kind = static_cast<entry_kind>(entry_kind_number(entry.payload).value_or(0));
+  return kind == entry_kind::batch_accepted || kind == entry_kind::cursors_advanced ||
+         kind == entry_kind::tree_head_signed;
+}
+
+} // namespace
+
+void log_tail::append(log_index index, raft::entry entry) {
+  if (items_.empty())
+    first_ = index;
+  if (index != end())
+    throw storage_failure(ec::internal, "entry " + to_string(index) + " does not continue the log in memory");
+  if (!is_plain_traffic(entry))
+    newest_other_ = index;
+  size_bytes_ += entry.payload.size();
+  items_.push_back({std::move(entry)});
+}
+
+void log_tail::truncate(log_index from) {
+  for (; !items_.empty() && end() > from; items_.pop_back())
+    size_bytes_ -= items_.back().entry.payload.size();
+}
+
+void log_tail::trim(log_index applied, std::size_t bytes_max) {
+  for (; !items_.empty() && (first_ <= applied || size_bytes_ > bytes_max); first_ = next(first_)) {
+    size_bytes_ -= items_.front().entry.payload.size();
+    items_.pop_front();
+  }
+}
+
+log_tail::item* log_tail::find(log_index index) {
+  return index >= first_ && index < end() ? &items_[value(index) - value(first_)] : nullptr;
+}
+
+} // namespace signet::storage

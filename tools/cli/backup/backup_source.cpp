@@ -1,0 +1,88 @@
+#include "tools/cli/backup/backup_source.hpp"
+
+#include "tools/cli/client_library.hpp"
+#include "tools/cli/unlocking.hpp"
+
+namespace signet::cli {
+namespace {
+
+/// Unlike a bucket, a directory has no owner, so nodes from before a restore can still write backups to it.
+status check_newest_is_longest(const std::string& directory, const storage::backup_manifest& newest) {
+  return storage::list_backups(directory).and_then([&](const std::vector<storage::listed_backup>& all) -> status {
+    for (auto each = all.rbegin(); each != all.rend(); ++each)
+      if (const auto other = storage::open_backup(*each, nullptr);
+          each->is_complete && other && other->manifest().index > newest.index)
+        return fail_explained(ec::configuration,
+                              "the newest backup in " + directory + " ends at index " + to_string(newest.index) +
+                                  ", but the older " + each->url + " ends at index " +
+                                  to_string(other->manifest().index) +
+                                  ". The cluster may have been restored in between, or two copies of it have written "
+                                  "there. Name the backup file that you want; signet backups lists them");
+    return {};
+  });
+}
+
+} // namespace
+
+result<operator_key> read_backup_key(const std::string& passphrase_file, const common_flags& common) {
+  const auto file = passphrase_file.empty() ? key_file_of(common) : passphrase_file;
+  return read_operator_key(file.empty() ? "-" : file, "passphrase of this backup");
+}
+
+result<std::optional<storage::recovery_record>>
+find_recovery_record(const std::string& location, const cluster_id& cluster, const operator_key& with) {
+  const auto target = storage::backup_target::open(location);
+  auto stored = target.and_then([&](const auto& in) { return storage::read_recovery(in, cluster, with); });
+  if (!stored)
+    return tl::make_unexpected(stored.error());
+  if (!stored->damaged.empty())
+    return fail_explained(ec::corrupt, "the recovery record " + target->url_of(stored->damaged.back()) +
+                                           " is damaged. Replace it with a good copy, or delete it; what was erased "
+                                           "after the backup may then be readable again");
+  if (!stored->newer_with_other_key.empty())
+    print_warning("warning: the newest recovery record, " + target->url_of(stored->newer_with_other_key) +
+                  ", has another key, so its erasures are not applied");
+  return std::move(stored->record);
+}
+
+result<backup_source> open_backup_source(const std::string& location, const std::string& passphrase_file,
+                                         const common_flags& common) {
+  const auto chosen = storage::choose_backup(location);
+  if (!chosen)
+    return tl::make_unexpected(chosen.error());
+  const auto local = storage::open_backup(*chosen, nullptr);
+  if (local && storage::is_backup_target(location))
+    if (const auto clear = check_newest_is_longest(location, local->manifest()); !clear)
+      return tl::make_unexpected(clear.error());
+  const auto directory =
+      local.and_then([&](const auto&) { return storage::backup_target::open(storage::location_of(*chosen)); });
+  const bool has_record = directory && storage::has_recovery(*directory, local->manifest().cluster);
+  if (has_record && passphrase_file.empty() && key_file_of(common).empty() && !is_terminal(0))
+    return fail(ec::configuration,
+                "an encrypted recovery record with later erasures is beside this backup; give --passphrase-file FILE");
+  const bool needs_key = has_record || storage::s3::is_location(location) || (local && local->locked());
+  const auto key = needs_key ? read_backup_key(passphrase_file, common) : fail(ec::not_found);
+  const auto* with = key ? &*key : nullptr;
+  auto backup = key || !needs_key ? storage::open_backup(*chosen, with) : tl::make_unexpected(key.error());
+  if (!backup && key && storage::is_backup_target(location))
+    return fail(backup.error(),
+                backup.error().context + ". signet backups lists the other backups, of which you can name one");
+  if (!backup)
+    return tl::make_unexpected(backup.error());
+  backup_source out{std::move(*backup)};
+  const auto& manifest = out.backup.manifest();
+  auto record = key ? find_recovery_record(storage::location_of(*chosen), manifest.cluster, *key) : std::nullopt;
+  if (!record)
+    return tl::make_unexpected(record.error());
+  out.record = std::move(*record);
+  const auto other =
+      manifest.scope().files ? std::nullopt : storage::find_backup(location, manifest.cluster, {.files = true}, with);
+  if (!other || !*other)
+    return other.map([&](const auto&) { return std::move(out); });
+  return storage::open_backup(**other, with).map([&](storage::backup_reader reader) {
+    out.more_files = std::move(reader);
+    return std::move(out);
+  });
+}
+
+} // namespace signet::cli

@@ -1,0 +1,25 @@
+#pragma once
+// A backup that a command reads, with its key and what is stored beside it.
+
+#include "storage/backup/backup_catalog.hpp"
+#include "storage/backup/recovery_record.hpp"
+#include "tools/cli/output.hpp"
+
+namespace signet::cli {
+
+/// `passphrase_file`, or else the key of the data directory, or else a prompt.
+result<operator_key> read_backup_key(const std::string& passphrase_file, const common_flags& common);
+/// Nothing: the location has none under this key. corrupt: one is damaged, so erasures may be missing.
+result<std::optional<storage::recovery_record>>
+find_recovery_record(const std::string& location, const cluster_id& cluster, const operator_key& with);
+
+struct backup_source {
+  storage::backup_reader backup; ///< unlocked
+  std::optional<storage::recovery_record> record{};
+  std::optional<storage::backup_reader> more_files{}; ///< if the backup was taken without files
+};
+/// `location`: a backup, or a directory or bucket for the newest one there.
+result<backup_source> open_backup_source(const std::string& location, const std::string& passphrase_file,
+                                         const common_flags& common);
+
+} // namespace signet::cli

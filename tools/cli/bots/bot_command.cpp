@@ -1,0 +1,302 @@
+// signet bot: deploys bots to a running node and operates them. For those who write one see bot_run_command.cpp.
+
+#include "signet/turn_json.hpp"
+#include "tools/cli/ask_node.hpp"
+#include "tools/cli/bots/bot_asking.hpp"
+#include "tools/cli/bots/bot_commands.hpp"
+#include "tools/cli/bots/bot_deploy_command.hpp"
+#include "tools/cli/client_library.hpp"
+#include "tools/cli/unlocking.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <functional>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+namespace signet::cli {
+namespace {
+using namespace std::chrono_literals;
+using nlohmann::json;
+using namespace of_bots;
+
+// ---- looking ---------------------------------------------------------------------------------------------------------
+
+struct manifest_version {
+  std::string version{};
+  SIGNET_JSON_FIELDS(version)
+};
+
+std::string version_of(const admin::bots::deployment& deployed) {
+  return harmless(read_json_text<manifest_version>(deployed.manifest.text).version);
+}
+
+void show_line(const admin::bots::description& bot) {
+  const auto letters = bot.dead_letters;
+  const auto version = version_of(bot.deployed);
+  std::cout << harmless(bot.name) << (version.empty() ? "" : " " + version) << "  release " << bot.release
+            << (bot.paused ? "  " + paint(colour::yellow, "paused") : "") << "  turns " << bot.turns
+            << "  failures " << bot.failures << "  dead letters "
+            << (letters > 0 ? paint(colour::red, std::to_string(letters)) : "0");
+  if (const auto dropped = bot.letters_dropped; dropped > 0)
+    std::cout << " (and " << dropped << " older ones, dropped)";
+  std::cout << "\n";
+}
+
+void show_bot(const admin::bots::description& bot) {
+  show_line(bot);
+  const auto owner = harmless(bot.owner.value_or(""));
+  std::cout << "  identity " << harmless(bot.bot) << "\n  owner "
+            << (owner.empty()             ? "none yet; the next deployer becomes the owner"
+                : owner == bot.bot ? "the cluster operator"
+                                            : "identity " + owner)
+            << "\n";
+  const auto runner = bot.here.value_or(admin::runner_status{});
+  const bool leads_here = runner.phase == "working";
+  if (!leads_here && !runner.cluster) {
+    std::cout << "  runs on the leader, which is another node (see signet cluster status)\n";
+    return;
+  }
+  const auto here = runner.cluster.value_or(admin::cluster_runner_status{{}, runner.activity, runner.details});
+  const auto leader = leads_here ? std::string{"this node"} : "node " + harmless(here.leader);
+  std::cout << (here.nodes.size() > 1 ? "  scheduled on " : "  runs on ") << leader << ", epoch " << here.details.epoch
+            << ", process " << harmless(here.activity.host)
+            << "\n  conversations at work " << here.activity.conversations << ", turns running " << here.activity.running << ", waiting to retry "
+            << here.activity.backing_off << "\n  since it started on " << leader << ": turns " << here.details.turns << ", messages "
+            << here.details.messages << ", failures " << here.details.failures << ", processes lost "
+            << here.activity.hosts_lost << "\n";
+  for (const auto& each : here.nodes)
+    std::cout << "  node " << harmless(each.node) << ": " << harmless(each.host) << ", running " << each.running << ", runs "
+              << each.runs << (each.reason.empty() ? "" : "; " + harmless(each.reason)) << "\n";
+  for (const auto& [name, waiting] : here.details.outages)
+    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is unavailable; conversations waiting for it: " << waiting << "\n";
+  if (const auto restless = harmless(here.details.restless); !restless.empty())
+    std::cout << paint(colour::yellow, "  never idle: ") << restless << "\n";
+  if (const auto last = harmless(here.details.last_failure); !last.empty())
+    std::cout << "  last failure: " << last << "\n";
+}
+
+void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
+  if (letters.empty())
+    std::cout << "no dead letters\n";
+  for (const auto& each : letters) {
+    std::cout << each.letter << "  " << utc_text(each.time_ms)
+              << (each.actor.empty() ? "  user " + harmless(each.user) : "  actor " + harmless(readable_key(each.actor))) << "\n  after "
+              << each.attempts << (each.attempts == 1 ? " attempt: " : " attempts: ") << harmless(each.error) << "\n  cause "
+              << harmless(to_json_text(each.cause)) << "\n";
+    if (each.retry_error)
+      std::cout << "  cannot be retried: " << harmless(*each.retry_error) << "\n";
+    if (const auto steps = each.steps; steps > 0)
+      std::cout << "  steps in its journal: " << steps << "; they have taken effect"
+                << (each.can_retry ? ", and a retry does not repeat them" : "") << "\n";
+    for (const auto& awaited : each.awaited)
+      std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a step, a signal, a sleep or a group of calls"
+                                        : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0)))) << "\n";
+    if (const auto trace = each.trace; !trace.empty())
+      std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
+  }
+  if (std::ranges::any_of(letters, &admin::bots::dead_letter::can_retry))
+    std::cout << "next:  fix the cause, then run: signet bot retry BOT NUMBER   (signet bot drop discards a dead letter)\n";
+  else if (!letters.empty())
+    std::cout << "next:  none of these can be retried; review each, then run: signet bot drop BOT NUMBER\n";
+}
+
+void show_releases(const std::vector<admin::bots::release_entry>& releases) {
+  for (const auto& each : releases) {
+    const auto program = harmless(each.deployed.program.value_or(""));
+    std::cout << (each.runs ? paint(colour::green, "* ") : "  ") << each.release << "  "
+              << utc_text(each.time_ms) << "  " << version_of(each.deployed) << "  "
+              << (program.empty() ? "built in" : "program " + program.substr(0, 16)) << "\n";
+    const auto actors = each.pinned_actors;
+    if (!actors.empty())
+      std::cout << "    pinned invocations: " << each.pinned << "\n";
+    for (const auto& actor : actors)
+      std::cout << "      " << harmless(readable_key(actor)) << "\n";
+  }
+}
+
+/// The bot's own log; with --follow until interrupted.
+int tail(const bot_flags& flags, const common_flags& common) {
+  std::uint64_t seen = 0;
+  for (;;) {
+    if (auto printed = print_bot_log(flags.data, flags.bot, seen, common); !printed)
+      return report(printed.error(), common);
+    if (!flags.follow)
+      return exit_good;
+    std::this_thread::sleep_for(300ms);
+  }
+}
+
+// ---- operating -------------------------------------------------------------------------------------------------------
+
+int order(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
+  admin::bots::control_request request{.letter = flags.letter};
+  if (!flags.user.empty()) {
+    auto user = home::find(common.home).resolve(flags.user);
+    if (!user)
+      return report(user.error(), common);
+    request.user = user->hex();
+  }
+  return control(flags, common, what, std::move(request), done);
+}
+
+/// Of one letter, or of all that stand now.
+int order_letters(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
+  if (flags.all == (flags.letter != 0))
+    return report({ec::configuration, "give either the number of one dead letter or --all"}, common);
+  if (!flags.all)
+    return order(flags, common, what, done);
+  const bool retries = what.action == admin::bots::retry.action;
+  std::vector<std::uint64_t> letters;
+  std::size_t skipped = 0;
+  for (std::uint64_t from = 0;;) {
+    const auto page = ask(flags, admin::bots::dead_letters, {.from = from});
+    if (!page)
+      return report(page.error(), common);
+    if (page->empty())
+      break;
+    for (const auto& each : *page)
+      if (retries && !each.can_retry)
+        ++skipped;
+      else
+        letters.push_back(each.letter);
+    from = page->back().letter + 1;
+  }
+  std::size_t processed = 0;
+  for (const auto letter : letters) {
+    const auto said = ask(flags, what, {.letter = letter});
+    if (!said && said.error().code != ec::not_found)
+      return report(fail(said.error(), said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
+                                          " dead letters were processed").value(), common);
+    processed += said ? 1 : 0;
+  }
+  if (common.json)
+    print(skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}});
+  else
+    std::cout << "dead letters " << (retries ? "retried: " : "dropped: ") << processed << "\n";
+  if (skipped > 0 && !common.json)
+    std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
+  return exit_good;
+}
+
+int show_user(const bot_flags& flags, const common_flags& common) {
+  const auto user = home::find(common.home).resolve(flags.user);
+  return user ? show_one(flags, *user, common) : report(user.error(), common);
+}
+
+} // namespace
+
+status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common,
+                     const std::string& of) {
+  bot_flags flags;
+  flags.data = data.string();
+  flags.bot = bot;
+  auto said = ask(flags, admin::bots::tail, {.after = seen});
+  if (!said)
+    return tl::make_unexpected(said.error());
+  if (seen == 0 && !said->runs_here && !said->covers_cluster)
+    std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
+  for (const auto& raw : said->raw["lines"]) {
+    const auto each = read_json<admin::bot_log_line>(raw);
+    seen = each.number;
+    if (!each.line.starts_with(of))
+      continue;
+    if (common.json)
+      print(raw);
+    else
+      std::cout << utc_text(each.time_ms) << "  " << (each.node ? harmless(*each.node) + "  " : "") << harmless(each.line) << "\n";
+  }
+  std::cout.flush();
+  return {};
+}
+
+void add_bot_commands(CLI::App& app, invocation& call) {
+  auto flags = std::make_shared<bot_flags>();
+  auto* bot = app.add_subcommand("bot", "Deploy, inspect and operate bots");
+  bot->require_subcommand(1);
+  const auto subcommand = [&](const char* name, const char* help, const std::string& shown, std::function<int()> run) {
+    return add_subcommand(*bot, *flags, call, name, help, shown, std::move(run));
+  };
+  const auto named = [&](CLI::App* command) { command->add_option("NAME", flags->bot, "Name of the bot")->required(); return command; };
+  const auto for_letter = [&](CLI::App* command) {
+    named(command)->add_option("LETTER", flags->letter, "Number of the dead letter, as printed by signet bot dead-letters");
+    command->add_flag("--all", flags->all, "Apply to all dead letters of the bot");
+  };
+  const auto for_user = [&](CLI::App* command, bool required) {
+    command->add_option("--user", flags->user, "Identity name, alias or permalink of the person")
+      ->check(not_empty())->required(required)->option_text("WHO");
+    add_home(*command, call);
+  };
+
+  auto* deployed = subcommand("deploy",
+                              "Deploy a program as a bot, replacing the release of the same name without losing or duplicating "
+                              "messages",
+                              "signet bot deploy build/greeter", [=, &call] { return deploy(*flags, call.flags); });
+  add_bot_run(*bot, call);
+  add_bot_config(*bot, call);
+  add_bot_lifecycle(*bot, call);
+  add_actor_commands(app, call);
+  deployed->add_option("FILE", flags->file, "Executable, script, or directory with a bot and its dependencies")->required();
+  const auto signed_as = [&](CLI::App* command) {
+    command->add_option("--as", flags->as, "Sign as this local identity, the bot's owner (default: act as the cluster operator)")
+      ->option_text("NAME");
+    add_home(*command, call);
+  };
+  signed_as(deployed);
+  deployed->add_flag("--changed-fields", flags->changed_fields, "Deploy even if a field of the stored state has changed its name or type");
+  deployed->add_flag("--allow-network", flags->allow_network, "Allow the bot to open network sockets, if it requests that permission");
+
+  auto* back = named(subcommand("rollback", "Roll a bot back to an earlier release", "signet bot rollback greeter",
+                                [=, &call] { return rollback(*flags, call.flags); }));
+  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the one listed before the running one)")
+    ->option_text("N");
+  signed_as(back);
+  auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
+                                 "signet bot hand-over greeter --to bob",
+                                 [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has a new owner"); }));
+  given->add_option("--to", flags->user, "Identity name, alias or permalink of the new owner (default: the cluster operator)")
+    ->check(not_empty())
+    ->option_text("WHO");
+  add_home(*given, call);
+  named(subcommand("releases", "List the releases of a bot and the invocations that are pinned to each", "signet bot releases greeter",
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::releases), call.flags, show_releases); }));
+  subcommand("list", "List the bots in the cluster", "signet bot list", [=, &call] {
+    return print_answer(ask(*flags, admin::bots::list), call.flags, [](const auto& all) { std::for_each(all.begin(), all.end(), show_line); });
+  });
+  named(subcommand("stats", "Show a bot's status and counters", "signet bot stats greeter",
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::show), call.flags, show_bot); }));
+  auto* state = named(subcommand("state",
+                                 "Show a bot's state, timers and number of waiting messages for one user",
+                                 "signet bot state greeter --user alice",
+                                 [=, &call] { return show_user(*flags, call.flags); }));
+  for_user(state, true);
+  add_key_file(*state, call);  // not needed; scripts may give it
+  named(subcommand("tail", "Print a bot's log: its failures and its standard error output", "signet bot tail greeter --follow",
+                   [=, &call] { return tail(*flags, call.flags); }))
+    ->add_flag("-f,--follow", flags->follow, "Keep printing new lines until interrupted");
+
+  named(subcommand("dead-letters", "List a bot's dead letters (work that failed every attempt) with cause, error and stack trace",
+                   "signet bot dead-letters greeter",
+                   [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
+    ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
+  for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry,
+                              "retrying; check the result with: signet bot dead-letters " + flags->bot); }));
+  for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
+                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation continues"); }));
+  for_user(named(subcommand("pause",
+                            "Pause a bot, or only its conversation with --user; running turns finish and messages wait",
+                            "signet bot pause greeter --user alice",
+                            [=, &call] { return order(*flags, call.flags, admin::bots::pause,
+                              "paused: running turns finish, and new messages wait"); })),
+           false);
+  for_user(named(subcommand("resume", "Resume a paused bot, or only its conversation with --user", "signet bot resume greeter --user alice",
+                            [=, &call] { return order(*flags, call.flags, admin::bots::resume,
+                              flags->user.empty() ? "resumed, except for users who were paused individually"
+                                                  : "resumed, unless the whole bot is paused"); })),
+           false);
+}
+
+} // namespace signet::cli

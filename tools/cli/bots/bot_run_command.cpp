@@ -1,0 +1,183 @@
+// signet bot run: for those who write a bot.
+
+#include "actors/bots/sandbox/sandbox.hpp"
+#include "actors/admin/admin_server.hpp"
+#include "tools/cli/bots/bot_commands.hpp"
+#include "tools/cli/bots/bot_directory.hpp"
+#include "tools/cli/bots/bot_program.hpp"
+#include "tools/cli/client_library.hpp"
+
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <spawn.h>
+#include <sstream>
+#include <sys/wait.h>
+#include <thread>
+#include <unistd.h>
+
+extern char** environ;
+
+namespace signet::cli {
+namespace {
+using namespace std::chrono_literals;
+namespace fs = std::filesystem;
+
+constexpr unsigned compile_seconds = 300;
+
+struct run_flags {
+  std::string file, data = "signet-data", as;
+  std::uint16_t mqtt = 1883;
+};
+
+/// What is deployed: the file itself, or what the compiler makes of a source.
+result<fs::path> build(const fs::path& file, const fs::path& into) {
+  const auto type = file.extension();
+  if (type != ".cpp" && type != ".cc" && type != ".cxx")
+    return fs::absolute(file);
+  const auto sdk = find_sdk();
+  if (!sdk)
+    return tl::make_unexpected(sdk.error());
+  ::setenv("PKG_CONFIG_PATH", (*sdk / "lib/pkgconfig").c_str(), 1);
+  auto flags = run_command({"pkg-config", "--define-variable=strip=-g", "--cflags", "--libs", "signet-bot"}, 10);
+  if (!flags || flags->status != 0)
+    return fail(ec::configuration, "pkg-config does not find signet-bot in " + sdk->string() + "; is pkg-config installed?");
+  std::vector<std::string> command{"c++", "-g", "-O1", "-Wall", "-Wextra", file.string(), "-o", into.string()};
+  std::istringstream words{flags->output};
+  for (std::string word; words >> word;)
+    command.push_back(word);
+  auto compiled = run_command(command, compile_seconds);
+  if (!compiled)
+    return tl::make_unexpected(compiled.error());
+  if (compiled->status != 0)
+    return fail(ec::configuration, file.string() + " does not compile; fix it and save the file to compile it again");
+  return into;
+}
+
+bool is_ready(const fs::path& data) { return ask_admin(data / "admin.sock", "/readyz").has_value(); }
+
+/// A node for this data directory, unless one runs there. 0: one does. Ends with us.
+result<pid_t> start_node(const run_flags& flags) {
+  const fs::path data = flags.data;
+  if (is_ready(data))
+    return 0;
+  const auto self = fs::read_symlink("/proc/self/exe").string(), port = std::to_string(flags.mqtt);
+  std::vector<std::string> words{self, "dev", "--no-echo", "--data", flags.data, "--mqtt", port, "--ws", "0"};
+  const auto arguments = exec_pointers(words);
+  posix_spawnattr_t how;
+  ::posix_spawnattr_init(&how);
+  sigset_t none;
+  sigemptyset(&none);
+  ::posix_spawnattr_setsigmask(&how, &none);
+  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
+  pid_t child = 0;
+  const int rc = ::posix_spawn(&child, self.c_str(), nullptr, &how, arguments.data(), environ);
+  ::posix_spawnattr_destroy(&how);
+  if (rc != 0)
+    return fail(ec::io, self + ": " + std::strerror(rc));
+  for (int tries = 0; tries < 200; ++tries, std::this_thread::sleep_for(50ms)) {
+    if (is_ready(data))
+      return child;
+    if (::waitpid(child, nullptr, WNOHANG) == child)
+      return fail(ec::configuration, "the node exited during startup; see its output above");
+  }
+  ::kill(child, SIGTERM);
+  return fail(ec::unknown_outcome, "the node is not ready after 10 s");
+}
+
+/// Ctrl-C and SIGTERM end the wait; the node is ours to end.
+class stop_signals {
+public:
+  stop_signals() {
+    sigemptyset(&all_);
+    sigaddset(&all_, SIGINT);
+    sigaddset(&all_, SIGTERM);
+    ::pthread_sigmask(SIG_BLOCK, &all_, nullptr);
+  }
+  bool come_within(std::chrono::milliseconds time) const {
+    const timespec wait{0, std::chrono::nanoseconds{time}.count()};
+    return ::sigtimedwait(&all_, nullptr, &wait) > 0;
+  }
+
+private:
+  sigset_t all_{};
+};
+
+/// A text that changes with the file, or with any file of a directory.
+std::optional<std::string> changed_at(const fs::path& file) {
+  std::error_code missing;  // an editor or a linker may be replacing it
+  if (fs::is_directory(file, missing))
+    return bot_directory_fingerprint(file);
+  const auto time = fs::last_write_time(file, missing);
+  return missing ? std::nullopt : std::optional{std::to_string(time.time_since_epoch().count())};
+}
+
+int run_bot(const run_flags& flags, const common_flags& common) {
+  const fs::path file = flags.file, data = flags.data;
+  if (!fs::exists(file))
+    return report({ec::not_found, flags.file + " does not exist"}, common);
+  const stop_signals stop;
+  auto node = start_node(flags);
+  if (!node)
+    return report(node.error(), common);
+  const auto program = fs::absolute(data / "bot-in-development");
+  std::string bot;
+  std::uint64_t seen = 0;
+  std::optional<std::string> deployed_from;
+  while (*node == 0 ? is_ready(data) : ::waitpid(*node, nullptr, WNOHANG) == 0) {
+    if (const auto changed = changed_at(file); changed && changed != deployed_from) {
+      std::this_thread::sleep_for(100ms);  // until it is written
+      deployed_from = changed;
+      const auto built = build(file, program);
+      const auto manifest = built ? describe_program(*built) : tl::make_unexpected(built.error());
+      if (!manifest) {
+        report(manifest.error(), common);
+      } else if (deploy_bot(data, built->string(), flags.as, common) == exit_good || bot.empty()) {
+        bot = manifest->name;
+      }
+    }
+    if (!bot.empty())
+      (void)print_bot_log(data, bot, seen, common);
+    if (!stop.come_within(200ms))
+      continue;
+    if (*node != 0) {
+      ::kill(*node, SIGTERM);
+      ::waitpid(*node, nullptr, 0);
+    }
+    return exit_good;
+  }
+  return report({ec::io, "the node has exited"}, common);
+}
+
+} // namespace
+
+result<fs::path> find_sdk() {
+  std::vector<fs::path> places;
+  if (const char* said = std::getenv("SIGNET_SDK"); said && *said)
+    places.emplace_back(said);
+  const auto binary = fs::read_symlink("/proc/self/exe").parent_path();
+  places.push_back(binary);
+  places.push_back(binary.parent_path());
+  for (const auto& each : places)
+    if (fs::exists(each / "lib/cmake/Signet/SignetConfig.cmake"))
+      return fs::absolute(each);
+  return fail_explained(ec::not_found, "cannot find Signet's SDK next to this binary. Install the package signet-dev, run tools/build in the source "
+      "tree, or set SIGNET_SDK to the SDK's directory");
+}
+
+void add_bot_run(CLI::App& bot, invocation& call) {
+  auto flags = std::make_shared<run_flags>();
+  auto* run = bot.add_subcommand("run", "Run a bot on a local development node, print its log, and redeploy it whenever the file changes");
+  run->add_option("FILE", flags->file, "A single C++ source file, a script, a compiled bot, or a directory with a bot")->required();
+  run->add_option("--data", flags->data, "Data directory of the node; a node that is already running there is reused")
+    ->capture_default_str()->option_text("DIR");
+  run->add_option("--mqtt", flags->mqtt, "MQTT port of the node, if this command starts one")->capture_default_str()->option_text("PORT");
+  run->add_option("--as", flags->as, "Sign the deployments as this local identity")->option_text("NAME");
+  add_home(*run, call);
+  example(*run, "signet bot run echo.cpp");
+  run->callback([flags, &call] { call.code = run_bot(*flags, call.flags); });
+}
+
+} // namespace signet::cli

@@ -1,0 +1,297 @@
+// signet gateway add|set|list|password|remove
+
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/store/store_check.hpp"
+#include "gateway/store/stored_accounts.hpp"
+#include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_import.hpp"
+#include "tools/cli/gateway/gateway_registration.hpp"
+#include "tools/cli/invitation_link.hpp"
+
+#include <csignal>
+#include <iostream>
+#include <nlohmann/json.hpp>
+
+namespace signet::cli {
+namespace {
+
+using gateway::account_config_ptr;
+using gateway::account_settings;
+using gateway::gateway_home;
+
+struct account_command_flags {
+  std::string name, invitation, csv, passwords;
+  account_flags account;
+  tls_trust trust;
+};
+
+/// Prints the outcome of a command with the secrets that it has created, which no command shows again.
+status print_account_change(const nlohmann::json& outcome, const std::string& heading, const common_flags& common) {
+  const auto name = outcome.at("name").get<std::string>();
+  std::string text = heading + "\n", remedy;
+  if (outcome.contains("password")) {
+    text += "  password        " + outcome.at("password").get<std::string>() + "\n";
+    remedy += "; for a new password, run: signet gateway password " + name;
+  }
+  if (outcome.contains("webhook_secret")) {
+    text += "  webhook secret  " + outcome.at("webhook_secret").get<std::string>() + "\n";
+    remedy += "; for a new webhook secret, run: signet gateway set " + name + " --clear webhook --webhook URL";
+  }
+  // A reader that has closed its pipe must not end the process before it has said what to do.
+  std::signal(SIGPIPE, SIG_IGN);
+  if (common.json)
+    print(outcome);
+  else
+    std::cout << text << (remedy.empty() ? "" : "  keep a copy; secrets are not shown again\n");
+  if (remedy.empty() || (std::cout.flush() && std::fflush(stdout) == 0))
+    return {};
+  return fail(ec::io, "the account " + name + " is saved, but its new secrets could not be printed" + remedy);
+}
+
+result<account_config_ptr> save_checked_account(const gateway_home& files, const std::string& name,
+                                                account_settings settings) {
+  return gateway::check_account(name, std::move(settings)).and_then([&](const account_config_ptr& account) {
+    return files.save(*account).map([&] { return account; });
+  });
+}
+
+status add_account(const account_command_flags& flags, const common_flags& common) {
+  if (!flags.csv.empty())
+    return import_accounts({flags.csv, flags.passwords, flags.invitation, flags.account, flags.trust}, common);
+  const auto files = find_gateway_home(common);
+  std::string password;
+  const auto owner = known_names::read(files.owner());
+  auto settings = owner.and_then(
+      [&](const known_names& names) { return draft_account(flags.name, flags.account, names, password); });
+  if (!settings)
+    return tl::make_unexpected(settings.error());
+  auto access = find_node_access(flags.trust, common);
+  const auto held = access.and_then([&](const gateway::node_access&) { return files.lock_accounts(); });
+  if (!held)
+    return tl::make_unexpected(held.error());
+  const auto who =
+      check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
+        return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
+      });
+  if (!who)
+    return tl::make_unexpected(who.error());
+  settings->permalink = who->who().hex();
+  nlohmann::json outcome{{"name", flags.name}, {"permalink", settings->permalink}, {"password", password}};
+  if (!settings->webhook_secret.empty())
+    outcome["webhook_secret"] = settings->webhook_secret;
+  // The account file comes last, so that the command can be repeated after any earlier failure.
+  return publish_account(access_for_new(*access, who->who(), flags.invitation), *who, settings->privacy, common)
+      .and_then([&] { return files.owner().set_alias(flags.name, who->who()); })
+      .and_then([&] { return save_checked_account(files, flags.name, *settings); })
+      .and_then([&](const account_config_ptr&) {
+        if (settings->allow.empty())
+          print_warning(flags.name + " can only receive; to let it send, run: signet gateway set " + flags.name +
+                        " --allow WHO");
+        return print_account_change(
+            outcome, "added account " + flags.name + "\n  permalink       " + settings->permalink, common);
+      });
+}
+
+status apply_account_privacy(const account_command_flags& flags, const common_flags& common) {
+  return find_node_access(flags.trust, common).and_then([&](gateway::node_access access) {
+    return access.home.identities(flags.name).load(flags.name).and_then([&](const own_identity& who) {
+      access.options.advice.uninvited = gateway::readmission_advice(who.who());
+      return publish_account(access, who, flags.account.privacy, common);
+    });
+  });
+}
+
+status set_account(const account_command_flags& flags, const common_flags& common) {
+  const auto files = find_gateway_home(common);
+  const auto held = lock_existing_account(files, flags.name);
+  const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
+  if (!before)
+    return tl::make_unexpected(before.error());
+  const auto after =
+      known_names::read(files.owner())
+          .and_then(
+              [&](const known_names& owner) { return apply_account_flags(flags.account, owner, (*before)->settings); })
+          .and_then([&](const account_settings& changed) { return gateway::check_account(flags.name, changed); });
+  if (!after)
+    return tl::make_unexpected(after.error());
+  const auto& settings = (*after)->settings;
+  nlohmann::json outcome{{"name", flags.name}, {"permalink", settings.permalink}};
+  if (!settings.webhook_secret.empty() && settings.webhook_secret != (*before)->settings.webhook_secret)
+    outcome["webhook_secret"] = settings.webhook_secret;
+  return (flags.account.privacy.empty() ? status{} : apply_account_privacy(flags, common))
+      .and_then([&] { return files.save(**after); })
+      .and_then([&] { return print_account_change(outcome, "saved account " + flags.name, common); });
+}
+
+status replace_account_password(const account_command_flags& flags, const common_flags& common) {
+  const auto files = find_gateway_home(common);
+  const auto held = lock_existing_account(files, flags.name);
+  const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
+  if (!before)
+    return tl::make_unexpected(before.error());
+  auto settings = (*before)->settings;
+  const nlohmann::json outcome{{"name", flags.name}, {"password", gateway::set_new_password(settings)}};
+  return save_checked_account(files, flags.name, settings).and_then([&](const account_config_ptr&) {
+    return print_account_change(outcome, "replaced the password of " + flags.name, common);
+  });
+}
+
+/// Rows that release 0.3.0 has left have no name, so their id stands for it.
+std::set<gateway::account_id> find_stored_ids(const gateway_home& files, const std::string& name) {
+  std::set<gateway::account_id> out;
+  const auto store = gateway::open_store_to_read(files.store());
+  if (!store)
+    return out;
+  const auto txn = (*store)->read();
+  if (const auto id = gateway::account_id::parse(name); id && gateway::has_account(txn, *id))
+    out.insert(*id);
+  for (const auto& each : gateway::read_stored_accounts(txn))
+    each->name == name && !files.is_removed(*each) ? void(out.insert(each->id)) : void(out.erase(each->id));
+  return out;
+}
+
+status remove_account(const account_command_flags& flags, const common_flags& common) {
+  const auto files = find_gateway_home(common);
+  const auto ids = find_stored_ids(files, flags.name);
+  const auto held = ids.empty() ? lock_existing_account(files, flags.name) : files.lock_accounts();
+  return held.and_then([&](const home::lock&) { return files.remove(flags.name, ids); }).and_then([&] {
+    return print_account_change({{"name", flags.name}, {"removed", true}},
+                                "removed account " + flags.name +
+                                    "; its identity and inbox remain, and signet gateway add " + flags.name +
+                                    " uses them again",
+                                common);
+  });
+}
+
+/// The URL of a webhook is left out, because it often contains a token.
+void print_account(const gateway::account_config& account, const common_flags& common) {
+  const auto& settings = account.settings;
+  if (common.json) {
+    nlohmann::json out{{"name", account.name},
+                       {"permalink", settings.permalink},
+                       {"allow", settings.allow},
+                       {"ignore", settings.ignore},
+                       {"privacy", settings.privacy},
+                       {"at_most_once", settings.at_most_once},
+                       {"max_delivery_bytes", settings.max_delivery_bytes},
+                       {"webhook", !settings.webhook_url.empty()}};
+    write_json(out["send"], settings.send);
+    write_json(out["receive"], settings.receive);
+    if (settings.callbacks == true)
+      out["callbacks"] = true;
+    for (const auto& each : settings.hooks)
+      out["hooks"].push_back({{"name", each.name},
+                              {"bot", each.bot},
+                              {"actor", each.actor},
+                              {"type", each.type},
+                              {"headers", each.headers}});
+    print(out);
+    return;
+  }
+  std::cout << account.name << "  " << settings.permalink << "\n  privacy " << settings.privacy << "\n";
+  for (const auto& each : settings.allow)
+    std::cout << "  allow " << each << "\n";
+  for (const auto& each : settings.send)
+    std::cout << "  send " << harmless(each.filter) << "=" << each.peer << "\n";
+  for (const auto& each : settings.receive)
+    std::cout << "  receive " << each.peer << "=" << harmless(each.filter) << "\n";
+  for (const auto& each : settings.ignore)
+    std::cout << "  ignore " << harmless(each) << "\n";
+  if (settings.at_most_once)
+    std::cout << "  at-most-once\n";
+  if (settings.max_delivery_bytes != 0)
+    std::cout << "  max-delivery " << settings.max_delivery_bytes << "\n";
+  if (!settings.webhook_url.empty())
+    std::cout << "  webhook\n";
+  if (settings.callbacks == true)
+    std::cout << "  callbacks\n";
+  for (const auto& each : settings.hooks)
+    std::cout << "  hook " << harmless(each.name + ": " + each.type + " to " + each.actor) << "\n";
+}
+
+int list_accounts(const common_flags& common) {
+  const auto files = find_gateway_home(common);
+  const auto names = files.account_names();
+  if (!names)
+    return report(names.error(), common);
+  if (names->empty() && !common.json)
+    std::cout << "no accounts in " << files.directory().string()
+              << "; create one with: signet gateway add NAME --allow WHO\n";
+  int code = exit_good;
+  for (const auto& name : *names)
+    if (const auto account = files.load(name))
+      print_account(**account, common);
+    else
+      code = report(account.error(), common);
+  return code;
+}
+
+} // namespace
+
+void add_gateway_account_commands(CLI::App& parent, invocation& call) {
+  auto flags = std::make_shared<account_command_flags>();
+  const auto add_command = [&](const std::string& name, const std::string& means, const std::string& used_as,
+                               status (*run)(const account_command_flags&, const common_flags&)) {
+    auto* command = parent.add_subcommand(name, means);
+    command->add_option("NAME", flags->name, "Name of the account, which is the user name of its clients")->required();
+    add_json(*command, call);
+    example(*command, used_as);
+    command->callback([flags, command, run, &call] {
+      if (command->count("NAME") == 0 && flags->csv.empty())
+        throw CLI::RequiredError{"NAME"};
+      const auto* node = command->get_option_no_throw("--node");
+      const auto done =
+          follow_invitation(flags->invitation, call.flags, node != nullptr && node->count() > 0).and_then([&] {
+            return run(*flags, call.flags);
+          });
+      call.code = done ? exit_good : report(done.error(), call.flags);
+    });
+    return command;
+  };
+
+  auto* added = add_command("add", "Create an account, publish its identity, and print its password once",
+                            "signet gateway add sensor1 --allow bob", add_account);
+  auto* csv = added
+                  ->add_option("--csv", flags->csv,
+                               "Instead of NAME: add an account for each row of this file, and skip those that exist. "
+                               "Its columns are name and any of the options below")
+                  ->check(not_empty())
+                  ->excludes(added->get_option("NAME")->required(false))
+                  ->option_text("FILE");
+  added
+      ->add_option("--passwords", flags->passwords,
+                   "With --csv: append the new passwords to this CSV file instead of printing them")
+      ->check(not_empty())
+      ->needs(csv)
+      ->option_text("FILE");
+  add_account_options(*added, flags->account);
+  added
+      ->add_option("--invitation", flags->invitation,
+                   "Invitation word or link, for joining a cluster that requires one")
+      ->option_text("WORD|LINK");
+  add_network(*added, call, flags->trust);
+
+  auto* changed = add_command("set",
+                              "Change the settings of an account without a restart; options add to its lists, "
+                              "and only --privacy contacts a node",
+                              "signet gateway set sensor1 --clear send --send 'tele/#=bob'", set_account);
+  add_account_options(*changed, flags->account);
+  add_clear_option(*changed, flags->account);
+  add_network(*changed, call, flags->trust);
+
+  auto* listed = parent.add_subcommand("list", "List the accounts and their settings, without secrets");
+  add_home(*listed, call);
+  add_json(*listed, call);
+  example(*listed, "signet gateway list");
+  listed->callback([&call] { call.code = list_accounts(call.flags); });
+
+  add_home(*add_command("password",
+                        "Replace the password of an account, print it once, and close the account's connections",
+                        "signet gateway password sensor1", replace_account_password),
+           call);
+  add_home(*add_command("remove", "Remove an account and close its connections; its identity and inbox remain",
+                        "signet gateway remove sensor1", remove_account),
+           call);
+}
+
+} // namespace signet::cli

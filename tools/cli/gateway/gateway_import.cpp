@@ -1,0 +1,237 @@
+#include "tools/cli/gateway/gateway_import.hpp"
+
+#include "messages/util/file_io.hpp"
+#include "messages/util/sync_directory.hpp"
+#include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_device_file.hpp"
+#include "tools/cli/gateway/gateway_registration.hpp"
+
+#include <csignal>
+#include <fcntl.h>
+#include <future>
+#include <iostream>
+#include <set>
+#include <sstream>
+
+namespace signet::cli {
+namespace {
+
+struct new_device {
+  device_row row;
+  std::optional<own_identity> identity;
+  gateway::account_settings settings{};
+  std::string password{};
+  bool is_published = false;
+};
+
+/// The work waits mostly for the disk and the cluster. It stops at the first failure.
+status for_each_device(std::span<new_device> devices, const std::function<status(new_device&)>& work) {
+  std::atomic<std::size_t> next{0};
+  const auto run = [&]() -> status {
+    for (auto i = next++; i < devices.size(); i = next++)
+      if (const auto done = work(devices[i]); !done) {
+        next = devices.size();
+        return tl::make_unexpected(at_place(devices[i].row.place, done.error()));
+      }
+    return {};
+  };
+  std::vector<std::future<status>> workers(std::min<std::size_t>(devices.size(), 16));
+  std::ranges::generate(workers, [&] { return std::async(std::launch::async, run); });
+  status out;
+  for (auto& each : workers)
+    if (auto done = each.get(); out)
+      out = std::move(done);
+  return out;
+}
+
+class account_import {
+public:
+  account_import(const import_request& request, const common_flags& common, gateway::node_access access,
+                 known_names owner)
+      : request_{request}, common_{common}, access_{std::move(access)}, owner_{std::move(owner)} {}
+
+  status run(const std::vector<device_row>& rows) {
+    constexpr std::size_t group_size = 500;
+    auto done = find_new(rows).and_then([&] { return draft(); }).and_then([&] { return open_passwords(); });
+    if (!done)
+      return done;
+    done = for_each_device(devices_, [&](new_device& each) { return make_identity(each); }).and_then([&] {
+      return draft();
+    });
+    for (std::size_t first = 0; done && first < devices_.size(); first += group_size)
+      done = add_group(std::span{devices_}.subspan(first, std::min(group_size, devices_.size() - first)));
+    if (!common_.json)
+      std::cerr << "accounts added: " << added_ << "; already there: " << rows.size() - devices_.size() << "\n";
+    return done;
+  }
+
+private:
+  status find_new(const std::vector<device_row>& rows) {
+    for (const auto& row : rows) {
+      if (const auto known = access_.home.load(row.name)) {
+        warn_if_different(row, (*known)->settings);
+        continue;
+      }
+      auto left = check_free_account_name(access_.home, owner_, row.name);
+      if (!left)
+        return tl::make_unexpected(at_place(row.place, left.error()));
+      devices_.push_back({row, std::move(*left)});
+    }
+    return {};
+  }
+
+  void warn_if_different(const device_row& row, const gateway::account_settings& saved) const {
+    const auto wanted = apply_account_flags(row.flags, owner_, saved);
+    if (!wanted || account_file_text(*wanted) != account_file_text(saved))
+      print_warning(row.place + ": " + row.name +
+                    " exists with other settings, and is not changed; use signet gateway set");
+  }
+
+  /// Rows may name each other. Until the identities exist, this only checks them.
+  status draft() {
+    for (const auto& each : devices_)
+      owner_.permalinks[each.row.name] =
+          each.identity ? each.identity->who() : permalink{hash(label::identity, as_bytes(each.row.name)).raw};
+    for (auto& each : devices_) {
+      auto settings = draft_account(each.row.name, each.row.flags, owner_, each.password);
+      if (!settings)
+        return tl::make_unexpected(at_place(each.row.place, settings.error()));
+      each.settings = std::move(*settings);
+      each.settings.permalink = owner_.permalinks.at(each.row.name).hex();
+    }
+    return {};
+  }
+
+  status make_identity(new_device& of) const {
+    if (of.identity)
+      return {};
+    return access_.home.identities(of.row.name).make_identity(of.row.name).map([&](own_identity made) {
+      of.identity = std::move(made);
+    });
+  }
+
+  status publish(new_device& device) {
+    const auto access = access_for_new(access_, device.identity->who(), request_.invitation);
+    for (const auto until = in(std::chrono::minutes{5});; pause_for(std::chrono::seconds{1})) {
+      auto done = publish_account(access, *device.identity, device.settings.privacy, common_);
+      device.is_published = done.has_value();
+      if (done || done.error().cause != error_cause::login_limited || in({}) > until)
+        return done;
+      if (!has_warned_of_limit_.exchange(true))
+        print_warning("continuing slowly, because " + access.options.advice.limited);
+    }
+  }
+
+  /// The published ones are saved even if others have failed.
+  status add_group(std::span<new_device> group) {
+    const auto published = for_each_device(group, [&](new_device& each) { return publish(each); });
+    std::map<std::string, permalink> aliases;
+    for (const auto& each : group)
+      if (each.is_published)
+        aliases[each.row.name] = each.identity->who();
+    const auto save = [&](const new_device& each) {
+      if (!each.is_published)
+        return status{};
+      return gateway::check_account(each.row.name, each.settings)
+          .and_then([&](const gateway::account_config_ptr& account) { return access_.home.save(*account); })
+          .map([&] { ++added_; });
+    };
+    const auto saved = owner_.where.set_aliases(aliases).and_then([&] { return write_passwords(group); }).and_then([&] {
+      return for_each_device(group, save);
+    });
+    return saved ? published : saved;
+  }
+
+  /// An interrupted import has written passwords for accounts that it did not save, and these now get new ones.
+  status remove_outdated_passwords() const {
+    constexpr std::size_t file_bytes_max = 256U << 20;
+    std::set<std::string> outdated;
+    for (const auto& each : devices_)
+      if (each.identity)
+        outdated.insert(each.row.name + "," + each.settings.permalink);
+    std::error_code absent;
+    const auto file = std::filesystem::canonical(request_.passwords, absent);
+    if (outdated.empty() || !std::filesystem::is_regular_file(file, absent))
+      return {};
+    return read_file(file, file_bytes_max).and_then([&](const bytes& content) {
+      std::istringstream lines{std::string{as_text(content)}};
+      std::string kept;
+      for (std::string line; std::getline(lines, line);)
+        if (!outdated.contains(line.substr(0, line.find(',', line.find(',') + 1))))
+          kept += line + "\n";
+      return write_file(file, as_bytes(kept), true);
+    });
+  }
+
+  status open_passwords() {
+    if (request_.passwords.empty())
+      return {};
+    if (std::error_code absent; std::filesystem::equivalent(request_.csv, request_.passwords, absent))
+      return fail(ec::configuration, "--passwords must name another file than --csv");
+    if (auto removed = remove_outdated_passwords(); !removed)
+      return removed;
+    passwords_ = descriptor{::open(request_.passwords.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
+    const auto size = passwords_ ? ::lseek(passwords_.get(), 0, SEEK_END) : -1;
+    if (size < 0)
+      return fail_with_errno("cannot open " + request_.passwords, errno);
+    written_bytes_ = static_cast<std::uint64_t>(size);
+    return sync_directory(std::filesystem::absolute(request_.passwords).parent_path());
+  }
+
+  status write_passwords(std::span<const new_device> group) {
+    std::signal(SIGPIPE, SIG_IGN);
+    std::string text = written_bytes_ == 0 ? "name,permalink,password,webhook_secret\n" : "";
+    if (passwords_ && written_bytes_ > 0 &&
+        read_exactly(passwords_, written_bytes_ - 1, 1).value_or(bytes{}) != bytes{'\n'})
+      text = "\n";
+    for (const auto& each : group) {
+      if (!each.is_published)
+        continue;
+      text += each.row.name + "," + each.settings.permalink + "," + each.password + "," + each.settings.webhook_secret +
+              "\n";
+      if (common_.json)
+        print_json_line(each);
+    }
+    const auto offset = std::exchange(written_bytes_, written_bytes_ + text.size());
+    if (passwords_)
+      return write_exactly(passwords_, offset, as_bytes(text)).and_then([&] {
+        return ::fsync(passwords_.get()) == 0 ? status{} : fail_with_errno("cannot write " + request_.passwords, errno);
+      });
+    if (std::cout << (common_.json ? "" : text) << std::flush && std::fflush(stdout) == 0)
+      return {};
+    return fail(ec::io, "the passwords could not be printed, so their accounts are not saved; run this command again");
+  }
+
+  void print_json_line(const new_device& device) const {
+    nlohmann::json out{{"name", device.row.name}, {"permalink", device.settings.permalink}};
+    if (!passwords_)
+      out["password"] = device.password;
+    if (!passwords_ && !device.settings.webhook_secret.empty())
+      out["webhook_secret"] = device.settings.webhook_secret;
+    print(out);
+  }
+
+  const import_request& request_;
+  const common_flags& common_;
+  const gateway::node_access access_;
+  known_names owner_;
+  std::vector<new_device> devices_;
+  descriptor passwords_;
+  std::uint64_t written_bytes_ = 0;
+  std::atomic<std::size_t> added_{0};
+  std::atomic<bool> has_warned_of_limit_{false};
+};
+
+} // namespace
+
+status import_accounts(const import_request& request, const common_flags& common) {
+  const auto rows = read_device_file(request.csv, request.defaults);
+  const auto access = rows.and_then([&](const auto&) { return find_node_access(request.trust, common); });
+  const auto held = access.and_then([](const gateway::node_access& found) { return found.home.lock_accounts(); });
+  return held.and_then([&](const home::lock&) { return known_names::read(access->home.owner()); })
+      .and_then([&](known_names owner) {
+        return account_import{request, common, *access, std::move(owner)}.run(*rows);
+      });
+}
+
+} // namespace signet::cli

@@ -1,0 +1,214 @@
+#include "tools/cli/gateway/gateway_options.hpp"
+
+#include "gateway/accounts/credentials.hpp"
+#include "gateway/accounts/presets.hpp"
+
+namespace signet::cli {
+namespace {
+
+using gateway::account_settings;
+using gateway::topic_mapping;
+
+const std::map<std::string, void (*)(account_settings&)>& clearable_settings() {
+  static const std::map<std::string, void (*)(account_settings&)> all{
+      {"allow", [](account_settings& of) { of.allow.clear(); }},
+      {"send", [](account_settings& of) { of.send.clear(); }},
+      {"receive", [](account_settings& of) { of.receive.clear(); }},
+      {"ignore", [](account_settings& of) { of.ignore.clear(); }},
+      {"at-most-once", [](account_settings& of) { of.at_most_once = false; }},
+      {"callbacks", [](account_settings& of) { of.callbacks.reset(); }},
+      {"max-delivery", [](account_settings& of) { of.max_delivery_bytes = 0; }},
+      {"webhook",
+       [](account_settings& of) {
+         of.webhook_url.clear();
+         of.webhook_secret.clear();
+         of.webhook_addresses.clear();
+       }},
+  };
+  return all;
+}
+
+void add_missing_values(const std::vector<std::string>& values, std::vector<std::string>& to) {
+  for (const auto& each : values)
+    if (std::ranges::count(to, each) == 0)
+      to.push_back(each);
+}
+
+/// A name that the home does not know, as after a restore, keeps the meaning that the account has for it.
+status pin_peer_name(const std::string& peer, const known_names& owner, account_settings& in) {
+  if (permalink::parse(peer))
+    return {};
+  const auto who = owner.resolve(peer);
+  if (!who)
+    return in.names.contains(peer) ? status{} : tl::make_unexpected(who.error());
+  if (!gateway::is_account_name(peer))
+    return fail(ec::configuration,
+                "the name \"" + peer + "\" cannot be used by an account; use the permalink " + who->hex());
+  in.names[peer] = who->hex();
+  return {};
+}
+
+void drop_unused_names(account_settings& of) {
+  std::erase_if(of.names, [&](const auto& each) {
+    return std::ranges::count(of.allow, each.first) == 0 &&
+           std::ranges::count(of.send, each.first, &topic_mapping::peer) == 0 &&
+           std::ranges::count(of.receive, each.first, &topic_mapping::peer) == 0;
+  });
+}
+
+/// A filter may contain "=", but a name may not.
+result<topic_mapping> parse_send_mapping(const std::string& text) {
+  const auto at = text.rfind('=');
+  if (at == std::string::npos || at == 0 || at + 1 == text.size())
+    return fail(ec::configuration, "--send takes FILTER=RECIPIENT, such as 'tele/#=bob', not \"" + text + "\"");
+  return topic_mapping{.filter = text.substr(0, at), .peer = text.substr(at + 1)};
+}
+
+result<topic_mapping> parse_receive_mapping(const std::string& text) {
+  const auto at = text.find('=');
+  if (at == std::string::npos || at == 0 || at + 1 == text.size())
+    return fail(ec::configuration, "--receive takes SENDER=FILTER, such as 'bob=cmnd/#', not \"" + text + "\"");
+  return topic_mapping{.filter = text.substr(at + 1), .peer = text.substr(0, at)};
+}
+
+status add_send_mapping(const topic_mapping& mapping, account_settings& to) {
+  const auto known = std::ranges::find(to.send, mapping.filter, &topic_mapping::filter);
+  if (known == to.send.end())
+    to.send.push_back(mapping);
+  else if (known->peer != mapping.peer)
+    return fail(ec::configuration, "\"" + mapping.filter + "\" is already mapped to " + known->peer +
+                                       ", and a topic has one recipient; to replace the mappings of an account, run "
+                                       "signet gateway set with --clear send");
+  return {};
+}
+
+void add_receive_mapping(const topic_mapping& mapping, account_settings& to) {
+  const auto is_same = [&](const topic_mapping& each) {
+    return each.filter == mapping.filter && each.peer == mapping.peer;
+  };
+  if (std::ranges::none_of(to.receive, is_same))
+    to.receive.push_back(mapping);
+}
+
+status apply_peer_flags(const account_flags& flags, const known_names& owner, account_settings& to) {
+  for (const auto& each : flags.allow)
+    if (auto pinned = each == gateway::anybody ? status{} : pin_peer_name(each, owner, to); !pinned)
+      return pinned;
+  add_missing_values(flags.allow, to.allow);
+  for (const auto& each : flags.send) {
+    const auto added = parse_send_mapping(each).and_then([&](const topic_mapping& mapping) {
+      return pin_peer_name(mapping.peer, owner, to).and_then([&] { return add_send_mapping(mapping, to); });
+    });
+    if (!added)
+      return added;
+  }
+  for (const auto& each : flags.receive) {
+    const auto added = parse_receive_mapping(each).and_then([&](const topic_mapping& mapping) {
+      return pin_peer_name(mapping.peer, owner, to).map([&] { add_receive_mapping(mapping, to); });
+    });
+    if (!added)
+      return added;
+  }
+  drop_unused_names(to);
+  return {};
+}
+
+status apply_webhook_flags(const account_flags& flags, account_settings& to) {
+  if (!flags.webhook.empty())
+    to.webhook_url = flags.webhook;
+  if (to.webhook_url.empty() && !flags.webhook_addresses.empty())
+    return fail(ec::configuration, "--webhook-address needs a webhook; add --webhook URL");
+  add_missing_values(flags.webhook_addresses, to.webhook_addresses);
+  if (!to.webhook_url.empty() && to.webhook_secret.empty())
+    gateway::set_new_webhook_secret(to);
+  return {};
+}
+
+/// It takes one value each time, so that it does not consume the NAME that follows it.
+CLI::Option* add_repeatable_option(CLI::App& command, const std::string& name, std::vector<std::string>& into,
+                                   const std::string& placeholder, const std::string& means) {
+  return command.add_option(name, into, means + "; may be repeated")
+      ->allow_extra_args(false)
+      ->check(not_empty())
+      ->option_text(placeholder);
+}
+
+} // namespace
+
+result<known_names> known_names::read(const client_core::home& from) {
+  return from.read_aliases().map([&](std::map<std::string, permalink> aliases) {
+    known_names out{from, from.names(), std::move(aliases)};
+    for (const auto& each : out.identities)
+      if (const auto own = from.load(each))
+        out.permalinks[each] = own->who();
+    return out;
+  });
+}
+
+result<permalink> known_names::resolve(const std::string& name) const {
+  const auto found = permalinks.find(name);
+  return found == permalinks.end() ? where.resolve(name) : found->second;
+}
+
+void add_account_options(CLI::App& command, account_flags& into) {
+  add_repeatable_option(command, "--allow", into.allow, "WHO",
+                        "Identity name, alias or permalink that the account may send to, or '*' for everybody");
+  add_repeatable_option(command, "--send", into.send, "FILTER=WHO",
+                        "Send what is published on the topics that match FILTER to this recipient");
+  add_repeatable_option(command, "--receive", into.receive, "WHO=FILTER",
+                        "Deliver the messages of this sender on the topics that match FILTER");
+  add_repeatable_option(command, "--ignore", into.ignore, "FILTER",
+                        "Acknowledge and count what is published on these topics, but do not send it. A from/ filter "
+                        "discards received messages");
+  command.add_option("--preset", into.preset, "Settings for common firmware: tasmota, esphome or zigbee2mqtt")
+      ->check(CLI::IsMember(gateway::preset_names()))
+      ->option_text("FIRMWARE");
+  // Not add_privacy(): SIGNET_PRIVACY is the owner's choice for their own messages, and must not change an account.
+  command
+      .add_option("--privacy", into.privacy,
+                  "Encryption of the account's messages: preferred (as for a new account), required or off")
+      ->check(CLI::IsMember({"required", "preferred", "off"}))
+      ->option_text("HOW");
+  command.add_flag("--at-most-once", into.at_most_once,
+                   "Acknowledge a message once it is written to a QoS 0 subscriber");
+  command.add_flag("--callbacks", into.callbacks,
+                   "Serve the callback URLs of the allowed bots under /callbacks/NAME/BOT");
+  command
+      .add_option_function<std::uint32_t>(
+          "--max-delivery", [&into](std::uint32_t bytes) { into.max_delivery_bytes = bytes; },
+          "Size of the largest MQTT packet that the account's clients can receive; 0 sets no limit")
+      ->option_text("BYTES");
+  command
+      .add_option("--webhook", into.webhook,
+                  "POST each message of the inbox to this URL; the signing secret is printed when it is created")
+      ->check(not_empty())
+      ->option_text("URL");
+  add_repeatable_option(command, "--webhook-address", into.webhook_addresses, "IP",
+                        "Private address to which the host name of the webhook may resolve");
+}
+
+void add_clear_option(CLI::App& command, account_flags& into) {
+  add_repeatable_option(command, "--clear", into.clear, "SETTING",
+                        "First reset allow, send, receive, ignore, webhook, callbacks, at-most-once or max-delivery")
+      ->check(CLI::IsMember(clearable_settings()));
+}
+
+result<account_settings> apply_account_flags(const account_flags& flags, const known_names& owner,
+                                             account_settings to) {
+  for (const auto& each : flags.clear)
+    clearable_settings().at(each)(to);
+  if (!flags.preset.empty())
+    gateway::apply_preset(flags.preset, to);
+  add_missing_values(flags.ignore, to.ignore);
+  if (!flags.privacy.empty())
+    to.privacy = flags.privacy;
+  to.at_most_once = to.at_most_once || flags.at_most_once;
+  if (flags.callbacks)
+    to.callbacks = true;
+  to.max_delivery_bytes = flags.max_delivery_bytes.value_or(to.max_delivery_bytes);
+  return apply_peer_flags(flags, owner, to).and_then([&] { return apply_webhook_flags(flags, to); }).map([&] {
+    return to;
+  });
+}
+
+} // namespace signet::cli

@@ -1,0 +1,190 @@
+// signet monitor: a look at a node from elsewhere, over MQTT; and, at a node, who may have it.
+
+#include "clients/cpp/monitoring.hpp"
+#include "actors/admin/routes.hpp"
+#include "messages/admin/watchers.hpp"
+#include "messages/util/json_input.hpp"
+#include "tools/cli/ask_node.hpp"
+#include "tools/cli/client_library.hpp"
+#include "tools/cli/commands.hpp"
+#include "tools/cli/node/show_status.hpp"
+
+#include <iostream>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+namespace signet::cli {
+namespace {
+using namespace std::chrono_literals;
+
+struct monitor_flags {
+  std::string data = "signet-data", who, as, listen;
+  std::uint64_t days = 30;
+  bool metrics = false, tree = false;
+  tls_trust trust;
+};
+
+// ---- at a node: who may watch ----------------------------------------------------------------------------------------
+
+std::string until(const admin::watchers::permission& grant, bool watches = true) {
+  return !grant.ends_ms ? "revoked" : (watches ? "until " : "expired ") + utc_text(*grant.ends_ms);
+}
+
+int say(const monitor_flags& flags, const common_flags& common, bool grants) {
+  const auto who = home::find(common.home).resolve(flags.who);
+  if (!who)
+    return report(who.error(), common);
+  const auto done = grants ? ask_node(flags.data, admin::watchers::grant, {.who = who->hex(), .days = flags.days})
+                           : ask_node(flags.data, admin::watchers::revoke, {.who = who->hex()});
+  if (!done)
+    return report(done.error(), common);
+  if (common.json)
+    print(done->raw);
+  else if (!done->ends_ms)
+    std::cout << flags.who << " may no longer monitor the cluster\n";
+  else
+    std::cout << flags.who << " may monitor the cluster " << until(*done)
+              << "\nnext, on the machine with their keys:  signet monitor --as NAME --node URL\n";
+  return exit_good;
+}
+
+int list(const monitor_flags& flags, const common_flags& common) {
+  const auto all = ask_node(flags.data, admin::watchers::list);
+  if (!all)
+    return report(all.error(), common);
+  if (common.json) {
+    print(all->raw);
+    return exit_good;
+  }
+  if (all->empty())
+    std::cout << "there are no monitoring grants\n";
+  for (const auto& each : *all) {
+    const auto who = permalink::parse(each.granted.who);
+    std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each.granted, each.watches) << "\n";
+  }
+  return exit_good;
+}
+
+// ---- elsewhere: watching ---------------------------------------------------------------------------------------------
+
+/// not_authorized: there is no grant.
+status subscribe(client& node, const monitor_flags& flags, const common_flags& common, const std::vector<std::string>& topics) {
+  const auto done = node.subscribe(topics);
+  if (done || done.error().code != ec::not_authorized)
+    return done;
+  const auto who = home::find(common.home).resolve(flags.as);
+  return fail(ec::not_authorized, "this identity has no monitoring grant; ask the cluster operator to run: signet monitor grant " +
+                                    (who ? who->hex() : flags.as));
+}
+
+int look(const monitor_flags& flags, const common_flags& common) {
+  const auto node = connect_as(flags.as, flags.trust, common);
+  if (!node)
+    return report(node.error(), common);
+  const auto may = subscribe(**node, flags, common, {flags.metrics ? metrics_topic : status_topic});
+  const auto picture = may ? next_report(**node) : tl::make_unexpected(may.error());
+  if (!picture)
+    return report(picture.error(), common);
+  (*node)->leave();
+  const auto text = as_text(picture->payload);
+  if (flags.metrics) {
+    std::cout << harmless_lines(text) << std::flush;
+    return exit_good;
+  }
+  const auto status = parse_json(text);
+  if (!status.is_object())
+    return report({ec::malformed, "the node's status is not valid JSON"}, common);
+  if (common.json)
+    print(status);
+  else
+    show_status(read_json<admin::node_status>(status), flags.tree);
+  return exit_good;
+}
+
+result<std::unique_ptr<admin_server>> open_window(const report_cache& now, const monitor_flags& flags, const common_flags& common) {
+  auto server = admin_server::start({}, flags.listen,
+                                    {relayed_route(admin::status_path, [&] { return now.status(); }),
+                                     relayed_route("/healthz", [] { return "alive\n"; }),
+                                     relayed_route("/readyz", [&] { return now.ready(); }),
+                                     relayed_route("/metrics", [&] { return now.metrics(); })});
+  if (!server)
+    return server;
+  const auto url = "http://" + flags.listen.substr(0, flags.listen.rfind(':') + 1) + std::to_string((*server)->port()) + "/";
+  if (common.json)
+    print({{"console", url}, {"metrics", url + "metrics"}});
+  else
+    std::cout << "console at " << url << "\nfor Prometheus: " << url << "metrics" << std::endl;
+  return server;
+}
+
+/// Comes back whenever the connection is lost, and ends when this watcher may watch no longer.
+int serve(const monitor_flags& flags, const common_flags& common) {
+  report_cache now;
+  std::unique_ptr<admin_server> window;
+  for (auto pause = 1s;; pause = std::min(2 * pause, 60s)) {
+    const auto node = connect_as(flags.as, flags.trust, common);
+    const auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : tl::make_unexpected(node.error());
+    if (!ended && (!window || (node && ended.error().code == ec::not_authorized)))
+      return report(ended.error(), common);
+    if (!window) {
+      auto opened = open_window(now, flags, common);
+      if (!opened)
+        return report(opened.error(), common);
+      window = std::move(*opened);
+    }
+    const auto on_report = [&] { pause = 1s; };
+    const auto lost = ended ? now.follow(**node, on_report) : ended.error();
+    now.note_failure(lost);
+    std::cerr << "signet: " << harmless(render(lost)) << "\n";
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+} // namespace
+
+void add_monitor_commands(CLI::App& app, invocation& call) {
+  auto flags = std::make_shared<monitor_flags>();
+  auto* monitor = app.add_subcommand("monitor", "Show the status or metrics of a remote node over MQTT; read-only, and requires a grant");
+  monitor->require_subcommand(0, 1);
+  monitor->add_option("--as", flags->as, "Name of the local identity to use")->option_text("NAME");
+  auto* metrics = monitor->add_flag("--metrics", flags->metrics, "Print the metrics in the Prometheus text format instead of the status");
+  auto* tree = monitor->add_flag("--tree", flags->tree, "Include the supervision tree");
+  monitor->add_option("--listen", flags->listen,
+                      "Keep running, and serve the web console, /status and /metrics over HTTP; there is no authentication, so use a "
+                      "loopback address")
+    ->option_text("HOST:PORT")->excludes(metrics)->excludes(tree);
+  add_network(*monitor, call, flags->trust);
+  add_json(*monitor, call);
+  example(*monitor, "signet monitor --as carol --node mqtts://node-1.example:8883\n"
+                    "  signet monitor --as carol --node mqtts://node-1.example:8883 --listen 127.0.0.1:9100");
+
+  const auto at_node = [&](const char* name, const char* about, const std::string& shown) {
+    auto* command = monitor->add_subcommand(name, about);
+    add_data_of_running_node(*command, flags->data);
+    add_home(*command, call);
+    add_json(*command, call);
+    example(*command, shown);
+    return command;
+  };
+  auto* granted = at_node("grant", "Allow an identity to monitor all nodes remotely", "signet monitor grant carol --days 14");
+  granted->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
+  granted->add_option("--days", flags->days, "Days until the grant expires")->capture_default_str()->option_text("N");
+  auto* revoked = at_node("revoke", "Revoke a monitoring grant immediately, including on open connections", "signet monitor revoke carol");
+  revoked->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
+  auto* listed = at_node("list", "List current and past monitoring grants", "signet monitor list");
+
+  monitor->callback([=, &call] {
+    if (granted->parsed())
+      call.code = say(*flags, call.flags, true);
+    else if (revoked->parsed())
+      call.code = say(*flags, call.flags, false);
+    else if (listed->parsed())
+      call.code = list(*flags, call.flags);
+    else if (flags->as.empty())
+      call.code = report({ec::configuration, "--as NAME is required; to create an identity, run: signet id new NAME"}, call.flags);
+    else
+      call.code = flags->listen.empty() ? look(*flags, call.flags) : serve(*flags, call.flags);
+  });
+}
+
+} // namespace signet::cli
