@@ -26,18 +26,35 @@ const unavailableAdvice =
 
 /** Keeps a device attached to one of its nodes. */
 export class Attachment {
-  #device
+  static uses = /** @type {const} */ ([
+    'begin',
+    'closed',
+    'emit',
+    'inbox',
+    'isClosing',
+    'options',
+    'prepare',
+    'self',
+    'state',
+    'stop',
+    'store',
+    'takers'
+  ])
+
+  #parts
+  /** @type {Connection | null} */
   #latest = null // the connection, or the attempt at one
   /** The same while it is attached. @type {Connection | null} */
   connection = null
   #connectedAt = 0
   #awaiting = new Set() // {resolve, reject} of whoever waits for a connection
   #pauses = new Set()
+  /** @type {any} */
   #lastError = null
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('./parts.js').Parts<typeof Attachment.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
     globalThis.document?.addEventListener('visibilitychange', this.#look)
   }
 
@@ -47,11 +64,11 @@ export class Attachment {
   }
 
   get inFront() {
-    return this.#device.options.inFront ?? !globalThis.document?.hidden
+    return this.#parts.options.inFront ?? !globalThis.document?.hidden
   }
 
   set inFront(value) {
-    this.#device.options.inFront = value
+    this.#parts.options.inFront = value
     this.#look()
   }
 
@@ -61,28 +78,27 @@ export class Attachment {
 
   /** One attempt after the other, each with a new proof, until the client is closed or a person has to look. */
   async run() {
-    const { urls } = this.#device.options
+    const { urls } = this.#parts.options
     let failures = 0
     let refused = 0
     let comebacks = 0
-    for (let attempt = 0; !this.#device.closed; ++attempt) {
+    for (let attempt = 0; !this.#parts.closed; ++attempt) {
       const error = await this.#stay(urls[attempt % urls.length]).catch((problem) => problem)
       if (this.connection && Date.now() - this.#connectedAt > steadyMs) failures = 0
       this.connection = null
-      this.#device.inbox.detach()
-      if (this.#device.isClosing) return
+      this.#parts.inbox.detach()
+      if (this.#parts.isClosing) return
       refused = this.#isRefusal(error) ? refused + 1 : 0
       // One refusal of a login may come from a node that has not heard of a new device yet.
       const isRefused = refused >= Math.max(urls.length, error.code === 'login_refused' ? 2 : 1)
-      const isOwner =
-        error.code === 'taken_over' && (await this.#device.store.isOwner?.()) && comebacks++ < comebacksMax
-      const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest.nodeKey !== undefined
+      const isOwner = error.code === 'taken_over' && (await this.#parts.store.isOwner?.()) && comebacks++ < comebacksMax
+      const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest?.nodeKey !== undefined
       if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused)
-        return this.#device.stop(error)
+        return this.#parts.stop(error)
       const isBehind = error.cause instanceof SignetError && error.cause.code === 'not_found'
       if (isBehind) failures = Math.min(failures, doublingsWhenBehindMax)
       this.#lastError = error
-      this.#device.emit('state', 'connecting', error)
+      this.#parts.emit('state', 'connecting', error)
       await this.pause(Math.random() * Math.min(backoffMs[0] * 2 ** failures++, backoffMs[1]))
     }
   }
@@ -90,18 +106,19 @@ export class Attachment {
   /**
    * Is this for a person? Who has proved no key can only keep us waiting; and once we were let in, so can everybody who is not
    * our node.
+   * @param {SignetError} error
    */
   #isRefusal({ code }) {
-    const isOurs = this.#latest.nodeKey !== undefined
+    const isOurs = this.#latest?.nodeKey !== undefined
     return (
       refusals.includes(code) &&
-      (isOurs || (this.#connectedAt === 0 && (this.#latest.isProven || code === 'protocol_error')))
+      (isOurs || (this.#connectedAt === 0 && (this.#latest?.isProven || code === 'protocol_error')))
     )
   }
 
-  /** Attaches, and resolves with the reason when that is over. */
+  /** Attaches, and resolves with the reason when that is over. @param {string} url @returns {Promise<SignetError>} */
   async #stay(url) {
-    const { self, state } = this.#device
+    const { self, state } = this.#parts
     const { entry } = self.stored
     // The cluster may have been restored from a backup that is older than this identity.
     const isUnknown = ['login_refused', 'not_invited'].includes(this.#lastError?.code)
@@ -109,52 +126,61 @@ export class Attachment {
     const connection = new Connection()
     this.#latest = connection
     await connection.open(url, {
-      login: { ...self.login, channel: this.#device.options.channel },
+      login: { ...self.login, channel: this.#parts.options.channel },
       known: this.#knownAt(url),
-      isTrusted: (nodeKey, cluster, isVouched) => this.#trust(url, hex(nodeKey), hex(cluster), isVouched),
+      isTrusted: (
+        /** @type {Uint8Array} */ nodeKey,
+        /** @type {Uint8Array} */ cluster,
+        /** @type {boolean} */ isVouched
+      ) => this.#trust(url, hex(nodeKey), hex(cluster), isVouched),
       isInFront: () => this.inFront,
-      invitation: this.#device.options.invited.word,
+      invitation: this.#parts.options.invited.word,
       identity: unpublished && unbase64(unpublished),
-      mqttOptions: this.#device.options.mqttOptions,
+      mqttOptions: this.#parts.options.mqttOptions,
       on: {
-        ...this.#device.takers,
-        session: ({ which, stale }) => {
+        ...this.#parts.takers,
+        session: (/** @type {any} */ { which, stale }) => {
           if (which === 'stale' && stale) this.leave(connection)
         }
       }
     })
-    const nodes = { ...this.#device.state.get('trust')?.nodes, [url]: hex(connection.nodeKey) }
+    const nodes = { ...this.#parts.state.get('trust')?.nodes, [url]: hex(connection.nodeKey) }
     for (const key of connection.vouched) nodes[`vouched:${key}`] = key // for their seals
-    this.#device.state.set({ trust: { cluster: hex(connection.cluster), nodes } })
+    this.#parts.state.set({ trust: { cluster: hex(connection.cluster), nodes } })
     await self.keep({ unpublished: undefined })
     await self.checkInvitation(connection)
     if (entry) {
       await self
         .enter(connection)
         .finally(() => connection.close(new SignetError('disconnected', 'This device logs in with its own key now')))
-      return this.#device.closed ?? this.#stay(url)
+      return this.#parts.closed ?? this.#stay(url)
     }
-    await this.#device.prepare(connection)
+    await this.#parts.prepare(connection)
+    await connection.subscribed
     if (connection.isOver) return connection.ended
     this.connection = connection
     this.#connectedAt = Date.now()
     for (const { resolve } of this.#awaiting) resolve(connection)
-    this.#device.emit('state', 'connected')
-    this.#device.begin(connection)
+    this.#parts.emit('state', 'connected')
+    this.#parts.begin(connection)
     return connection.ended
   }
 
-  /** The node keys that the application has named, else the one that we have met there, else that of the invitation. */
+  /**
+   * The node keys that the application has named, else the one that we have met there, else that of the invitation.
+   * @param {string} url
+   */
   #knownAt(url) {
-    const { nodeKeys, invited } = this.#device.options
-    return nodeKeys.length > 0
-      ? nodeKeys
-      : [this.#device.state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
+    const { nodeKeys, invited } = this.#parts.options
+    return nodeKeys.length > 0 ? nodeKeys : [this.#parts.state.get('trust')?.nodes[url] ?? invited.nodeKey ?? []].flat()
   }
 
-  /** Throws if this is no node that we know, and none that such a one vouches for. */
+  /**
+   * Throws if this is no node that we know, and none that such a one vouches for.
+   * @param {string} url @param {string} nodeKey @param {string} cluster @param {boolean} isVouched
+   */
   #trust(url, nodeKey, cluster, isVouched) {
-    const known = this.#device.state.get('trust')
+    const known = this.#parts.state.get('trust')
     const trusted = this.#knownAt(url)
     if (trusted.length > 0 && !trusted.includes(nodeKey) && !isVouched) {
       throw new SignetError('node_key', `The node at ${url} has the key ${nodeKey}, not ${trusted.join(' or ')}`)
@@ -167,21 +193,22 @@ export class Attachment {
     }
   }
 
-  /** Another node may have a majority, if we know another one. */
+  /** Another node may have a majority, if we know another one. @param {Connection} connection */
   leave(connection) {
-    if (this.#device.options.urls.length > 1)
+    if (this.#parts.options.urls.length > 1)
       connection.drop(new SignetError('disconnected', 'The node has no majority'))
   }
 
-  /** The connection, as soon as there is one. */
+  /** The connection, as soon as there is one. @returns {Promise<Connection>} */
   async attached(timeoutMs = connectMsMax) {
-    if (this.#device.closed) throw this.#device.closed
+    if (this.#parts.closed) throw this.#parts.closed
     if (this.connection) return this.connection
+    /** @type {any} */
     let waiter
     let late
     const giveUp = () => {
       const cause = this.#lastError
-      const what = `Cannot log in at ${this.#device.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
+      const what = `Cannot log in at ${this.#parts.options.urls.join(', ')}: ${cause?.what ?? 'no answer yet'}`
       const advice = cause?.cause?.code === serverUnavailable ? unavailableAdvice : undefined
       waiter.reject(new SignetError('unreachable', what, { cause, advice }))
     }
@@ -197,7 +224,7 @@ export class Attachment {
     }
   }
 
-  /** Waits, but not when the network comes back or the client is closed. */
+  /** Waits, but not when the network comes back or the client is closed. @param {number} ms */
   pause(ms) {
     return new Promise((resolve) => {
       const timer = setTimeout(() => end(), ms)
@@ -205,7 +232,7 @@ export class Attachment {
         clearTimeout(timer)
         this.#pauses.delete(end)
         globalThis.removeEventListener?.('online', end)
-        resolve()
+        resolve(null)
       }
       this.#pauses.add(end)
       globalThis.addEventListener?.('online', end)

@@ -16,6 +16,9 @@ export const privateType = 'signet.private'
 export const noteType = 'signet.note'
 export const readsBoxes = 1
 export const readsNotes = 2
+export const readsCharters = 4
+/** For an unused invitation, the bits above these hold its lifetime in minutes. */
+export const readsFlagBits = 8
 
 const [forDevices, forGroup] = [1, 2]
 const slotBytes = 4 + 80
@@ -33,7 +36,7 @@ export function makeReader(device, cluster, who, { step, time, reads, key }) {
   return join(said, device.sign('reader', cluster, said))
 }
 
-/** Undefined unless a device has signed it for this person and cluster. @type {(raw: Uint8Array, cluster: Uint8Array, who: string) => Reader & { device: string }} */
+/** Undefined unless a device has signed it for this person and cluster. @type {(raw: Uint8Array, cluster: Uint8Array, who: string) => (Reader & { device: string }) | undefined} */
 export function readReader(raw, cluster, who) {
   const at = raw.subarray.bind(raw)
   if (
@@ -154,7 +157,7 @@ export function openBox(box, place, { pairs = [], ofGroup, ofObject = [] }) {
   const bound = (/** @type {Uint8Array} */ secret) => join(secret, placeBytes(place), head)
   const fits = (/** @type {Uint8Array} */ secret) =>
     equal(box.subarray(headBytes, headBytes + 32), hash('private-check', bound(secret)))
-  const secret = isOfGroup ? ofGroup : (ofObject.find(fits) ?? unseal(head, pairs))
+  const secret = isOfGroup && ofGroup ? ofGroup : (ofObject.find(fits) ?? unseal(head, pairs))
   if (!fits(secret)) refuse('moved')
   return readContents(unlock(hash('private-key', bound(secret)), box.subarray(headBytes + 32)) ?? refuse('damaged'))
 }

@@ -3,8 +3,8 @@
 // Chromium leaves a deleted string in its LevelDB files until a compaction, which a page cannot request. A Blob gets a file of its own,
 // which is unlinked with its record unless a script still holds the Blob. Blobs are therefore read in a worker: terminating it
 // releases them at once, whereas the page would hold them until a garbage collection.
-import { SignetError } from './errors.js'
 import { settled } from './indexed-db.js'
+import { takenOverError } from './values.js'
 
 /** The value of a row whose text is stored as a Blob under `blobKeyOf(key)`. */
 const inBlob = true
@@ -18,7 +18,7 @@ const blobKeyOf = (/** @type {IDBValidKey} */ key) => ['blob', key]
  * @param {boolean} asBlob
  */
 export function putText(values, key, text, asBlob) {
-  if (asBlob) values.put(new Blob([text]), blobKeyOf(key))
+  if (asBlob && text !== null) values.put(new Blob([text]), blobKeyOf(key))
   else values.delete(blobKeyOf(key))
   if (text === null) values.delete(key)
   else values.put(asBlob ? inBlob : text, key)
@@ -52,11 +52,12 @@ async function readInWorker(name, keys) {
   const url = URL.createObjectURL(new Blob([workerSource], { type: 'text/javascript' }))
   let worker
   try {
-    worker = new Worker(url)
+    const started = new Worker(url)
+    worker = started
     return await new Promise((resolve) => {
-      worker.onmessage = ({ data }) => resolve(data)
-      worker.onerror = () => resolve(null)
-      worker.postMessage({ name, keys })
+      started.onmessage = ({ data }) => resolve(data)
+      started.onerror = () => resolve(null)
+      started.postMessage({ name, keys })
     })
   } catch {
     return null
@@ -85,7 +86,7 @@ export async function withBlobTexts(database, keys, values) {
   if (blobKeys.length === 0) return values
   const texts = (await readInWorker(database.name, blobKeys)) ?? (await readInPage(database, blobKeys))
   // A row and its Blob are written in one transaction, so only a new owner can have deleted the Blob since the row was read.
-  if (texts.includes(undefined)) throw new SignetError('taken_over', 'Another tab has opened this store')
+  if (texts.includes(undefined)) throw takenOverError()
   let next = 0
   return values.map((value) => (value === inBlob ? texts[next++] : value))
 }

@@ -7,11 +7,17 @@ import { hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
 import { mayHoldExpiringText } from './expiring-text.js'
 import { finished, settled } from './indexed-db.js'
+import { missingStore } from './store-format.js'
+import { attempt } from './values.js'
 
 export function browserStore (name) {
   let owner
   let database
   let release = () => {}
+  let onLost = (error) => {}
+  let wasLost = false  // before it was opened
+  let isLost = false
+  const marker = `signet ${name}`  // in localStorage, which may outlive the database
   const { locks } = navigator  // only in secure contexts
   const open = (kind = 'signet') => {
     const opening = indexedDB.open(`${kind} ${name}`, 1)
@@ -36,7 +42,17 @@ export function browserStore (name) {
       await locks.request(`signet ${present}`, () => {})
     }
   }
-  const begin = () => database.transaction('values', 'readwrite', { durability: 'strict' })
+  const writing = new Set()
+  function begin () {
+    const transaction = database.transaction('values', 'readwrite', { durability: 'strict' })
+    writing.add(transaction)
+    for (const end of ['complete', 'abort']) transaction.addEventListener(end, () => writing.delete(transaction))
+    return transaction
+  }
+  /** A write can fail before the browser reports that it has deleted the database. */
+  async function explain (error) {
+    throw isLost || error.name === 'InvalidStateError' || await findOwner().catch(() => owner) === undefined ? missingStore() : error
+  }
   async function write (changes, keyOf, mayUseBlobs = true) {
     const transaction = begin()
     const values = transaction.objectStore('values')
@@ -61,6 +77,12 @@ export function browserStore (name) {
     async load () {
       owner = hex(random(16))
       database = await open()
+      database.onclose = database.onversionchange = () => {
+        isLost = true
+        database.close()
+        onLost(missingStore())
+      }
+      navigator.storage?.persist?.().catch(() => {})  // a refusal shows in navigator.storage.persisted()
       if (locks) release = await new Promise((resolve) => locks.request(`signet ${owner}`, () => new Promise((end) => resolve(() => end(null)))))
       const transaction = begin()
       const values = transaction.objectStore('values')
@@ -68,10 +90,31 @@ export function browserStore (name) {
       const named = IDBKeyRange.upperBound([], true)  // array keys belong to the history index and to blobs
       const [keys, texts] = await Promise.all([settled(values.getAllKeys(named)), settled(values.getAll(named)), finished(transaction)])
       const whole = await withBlobTexts(database, keys, texts)
+      wasLost = !keys.includes('identity') && attempt(() => localStorage.getItem(marker)) === 'used'
+      if (keys.includes('identity')) attempt(() => localStorage.setItem(marker, 'used'))
+      // A reload can fall between the writes of a file and of its row.
+      for (const id of await withFiles((files) => files.getAllKeys())) {
+        if (!keys.includes(`upload/${id}`) && await findOwner() === owner) await withFiles((files) => files.delete(id))
+      }
       return Object.fromEntries(keys.map((key, i) => [key, whole[i]]).filter(([key]) => key !== 'owner'))
     },
-    write: (changes) => write(changes, (key) => key),
-    openIndex: async () => browserIndex(database, write),
+    async write (changes) {
+      await write(changes, (key) => key).catch(explain)
+      if (changes.identity) attempt(() => localStorage.setItem(marker, 'used'))
+    },
+    /** A transaction of a frozen tab would block the other tabs. */
+    abandon () {
+      for (const transaction of writing) attempt(() => transaction.abort())
+      database?.close()
+      onLost(new SignetError('taken_over', 'This tab was frozen'))
+    },
+    wasLost: () => wasLost,
+    onLost: (listener) => { onLost = listener },
+    async destroy () {
+      attempt(() => localStorage.removeItem(marker))
+      for (const kind of ['signet-files', 'signet']) await settled(indexedDB.deleteDatabase(`${kind} ${name}`))
+    },
+    openIndex: async () => browserIndex(database, (changes, keyOf) => write(changes, keyOf).catch(explain)),
     keepFile: (id, file) => withFiles((files) => files.put(file, id)),
     findFile: (id) => withFiles((files) => files.get(id)),
     dropFile: (id) => withFiles((files) => files.delete(id)),

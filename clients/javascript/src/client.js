@@ -1,33 +1,20 @@
 import { connectMsMax } from './attachment.js'
 import { hex, ready, unhex } from './crypto.js'
 import { Device } from './device.js'
-import { SignetError } from './errors.js'
 import { Events } from './events.js'
-import { ReceivedFile } from './files/received.js'
-import { Tree, fileType } from './files/tree.js'
 import { readInvitation } from './login.js'
-import { checkPrivacy, draftOf } from './message.js'
+import { checkPrivacy } from './message.js'
 import { findVersion, nextVersion } from './objects.js'
 import { runQuery } from './queries.js'
-import { isHexId, merged, permalinkOf, textOf, wrong } from './values.js'
-
-/** @param {import('signet-client').Place} message */
-function placeOf (message) {
-  if (!isHexId(message?.link) || !Number.isSafeInteger(message.index)) throw wrong('Pass a received message or the result of send(): { index, link }')
-  return message
-}
-
-/** The recipient may also have a message that the cluster has pruned, or has lost in a restore. @param {SignetError} error */
-function ignoreIfTooLate (error) {
-  if (!['acknowledged', 'not_found'].includes(error.code)) throw error
-}
-
-const isGroup = (/** @type {unknown} */ to) => typeof to === 'string' && to[64] === '/'
+import { isGroup } from './queue.js'
+import { closedError, isHexId, mayBeUnawaited, permalinkOf, textOf, wrong } from './values.js'
 
 /** What applications use. types/index.d.ts says what each member does. */
 export class Signet {
   /** Makes a store from a name: a file in Node.js, a database in browsers. The entry points set it. */
   static namedStore
+  /** Opens a client that shares its store with other tabs. Only the entry point for browsers sets it. */
+  static openShared
 
   #events = new Events()
   /** Another one each time that a tab gets its store back. @type {Device} */
@@ -36,7 +23,22 @@ export class Signet {
   #isWaiting = false
 
   /** @param {import('signet-client').OpenOptions} options */
-  static async open ({ url, store, invitation = '', nodeKey = [], timeoutMs = connectMsMax, messenger = false, privacy, attempts, ...others }) {
+  static async open (options) {
+    if (!options.shared) return Signet.#openAlone(options)
+    if (!Signet.openShared) throw wrong('The option shared is for the tabs of a browser; in Node.js, one process opens a store')
+    return Signet.openShared(options, async (own) => (await Signet.#openAlone(own)).#device)
+  }
+
+  static async deleteStore (named) {
+    if (!named) throw wrong('Pass the name of a store, or a custom store')
+    const store = typeof named === 'string' ? Signet.namedStore(named) : named
+    if (typeof named === 'string') return store.destroy()
+    const rows = await store.load()
+    await store.write(Object.fromEntries(Object.keys(rows).map((key) => [key, null])), { shred: true }).finally(() => store.close())
+  }
+
+  /** @param {import('signet-client').OpenOptions} options */
+  static async #openAlone ({ url, store, invitation = '', nodeKey = [], timeoutMs = connectMsMax, messenger = false, privacy, attempts, ...others }) {
     const invited = readInvitation(invitation)
     const urls = [url ?? invited.url].flat()
     const nodeKeys = [nodeKey].flat()
@@ -58,6 +60,7 @@ export class Signet {
       await device.stop(error, true)
       if (!me.#isWaiting) throw error
     }
+    device.reportLostStore()
     return me
   }
 
@@ -84,14 +87,14 @@ export class Signet {
     if (!isHeard) this.#events.report(error)
     this.#events.emit('state', this.#isWaiting ? 'connecting' : 'closed', error)
     if (!this.#isWaiting) return
-    store.whenFree().then(() => this.#goodbye ?? this.#load(store, options)).catch((problem) => {
+    store.whenFree().then(() => this.#goodbye ?? this.#load(store, { ...options, create: false, identity: undefined, recoveryKey: undefined })).catch((problem) => {
       this.#isWaiting = false
       this.#events.emit('state', 'closed', problem)
     })
   }
 
   close () {
-    if (this.#isWaiting && !this.#goodbye) this.#events.emit('state', 'closed', new SignetError('closed', 'The client was closed'))
+    if (this.#isWaiting && !this.#goodbye) this.#events.emit('state', 'closed', closedError())
     this.#goodbye ??= this.#device.close()
     return this.#goodbye
   }
@@ -113,6 +116,7 @@ export class Signet {
   on (event, listener) {
     this.#events.on(event, listener)
     if (event === 'message') this.#device.read()
+    if (event.startsWith('device')) queueMicrotask(() => this.#device.ownDevices.reportChanges())
     return this
   }
 
@@ -123,7 +127,8 @@ export class Signet {
 
   get permalink () { return this.#device.self.permalink }
   get device () { return this.#device.self.key }
-  get pending () { return this.#device.sender.pending + this.#device.uploads.pending + (this.#device.messenger?.groups.pending ?? 0) }
+  get pending () { return this.#device.queue.size }
+  get outbox () { return this.#device.queue.all }
   get isConnected () { return this.#device.attachment.connection !== null }
   get inFront () { return this.#device.attachment.inFront }
   set inFront (value) { this.#device.attachment.inFront = value }
@@ -145,9 +150,16 @@ export class Signet {
     await this.#device.self.publishProfile(await this.#attached())
   }
 
-  addDevice () { return this.#device.self.addDevice() }
-  removeDevice (publicKey) { return this.#device.self.removeDevice(String(publicKey)) }
-  makeRecoveryKey (how = {}) { return this.#device.self.makeRecoveryKey(how) }
+  listDevices () { return this.#device.ownDevices.list() }
+  addDevice (how = {}) { return this.#device.invitations.make(how ?? {}) }
+  removeDevice (publicKey) { return this.#device.ownDevices.remove(String(publicKey)) }
+  pushKey () { return this.#device.push.key() }
+  setPush (subscription) { return this.#device.push.set(subscription) }
+
+  async makeRecoveryKey (how = {}) {
+    const { recoveryKeys } = this.#device
+    return recoveryKeys.noteReturned(await recoveryKeys.make(how))
+  }
 
   async renewKey () {
     await this.#device.keys.announce(await this.#attached(), { isRenewed: true })
@@ -167,30 +179,19 @@ export class Signet {
     const device = this.#device
     let queued
     try {
-      queued = this.#queue(to, content, options)
+      queued = this.#open.queue.add(to, content, options)
     } catch (error) {
       return Promise.reject(error)
     }
     const sending = queued.catch((error) => {
       // A send need not be awaited, so an error that an event also reports must not end the process as an unhandled rejection.
-      if (error === device.closed || (!device.closed && this.#events.has('outcome'))) sending.catch(() => {})
+      if (error === device.closed || error.code === 'aborted' || (!device.closed && this.#events.has('outcome'))) mayBeUnawaited(sending)
       throw error
     })
     return sending
   }
 
-  #queue (to, content, options) {
-    const device = this.#open
-    const group = isGroup(to) ? to : undefined
-    if (group && options.version) throw wrong('Versions can be sent to people and bots, but not to groups')
-    const draft = (body, more) => merged(draftOf(group ? this.#messenger.groups.rosters.joined(to).bot : to, body, { ...options, ...more }), { group })
-    const ofFile = { type: fileType, contentType: options.contentType ?? content?.type }
-    if (content instanceof ReceivedFile) {
-      const card = { ...ReceivedFile.cardOf(content), name: options.name ?? content.name, text: options.text }
-      return device.send({ ...draft(JSON.stringify(card), { ...ofFile, ...card.key && { privacy: 'required' } }), file: new Tree(card).id })
-    }
-    return Number.isInteger(content?.size) && content.slice ? device.uploads.send(draft('', ofFile), content, options) : device.send(draft(content))
-  }
+  async cancel (id) { return this.#open.queue.cancel(id) }
 
   nextVersion (before = undefined) { return nextVersion(before) }
   latest (permalink, { index = 0 } = {}) { return findVersion(this.#device, permalink, { index }) }
@@ -204,10 +205,16 @@ export class Signet {
     for (let found, upTo; (found = await findVersion(this.#device, permalink, { upTo, index })); upTo = found.version.number - 1) yield found
   }
 
+  async findBot (name) {
+    if (typeof name !== 'string' || !/^[a-z0-9_-]{1,64}$/.test(name)) throw wrong(`${name} is not the name of a bot`)
+    const { bot } = await (await this.#attached()).ask('readers', { bot: name })
+    return isHexId(bot) ? bot : undefined
+  }
+
   query (bot, name, options = {}) { return runQuery(this.#device.attachment, bot, name, options) }
 
   async signal (to, type, text = '') {
-    const people = isGroup(to) ? this.#messenger.groups.closeCircle(to) : [permalinkOf(to)]
+    const people = isGroup(to) ? this.#messenger.rosters.closeCircle(to) : [permalinkOf(to)]
     await this.#device.signals.send(people, type, text)
   }
 
@@ -217,91 +224,22 @@ export class Signet {
   }
 
   /** @param {import('signet-client').Place} message */
-  async erase (message) { await this.#eraseAllCopies(message) }
-
-  /** Resolves with false if the nodes had pruned the message, so that its recipient may have read it. */
-  async #eraseAllCopies (message) {
-    const resent = this.#device.resends.find(placeOf(message).link)
-    if (!resent) return this.#erase(message)
-    const wasStored = await this.#eraseAllCopies(resent)
-    await this.#erase(message).catch(ignoreIfTooLate)
-    return wasStored
-  }
-
-  async #erase (message) {
-    const { link } = placeOf(message)
-    const connection = await this.#attached()
-    const reason = await connection.request({ which: 'erase', erase: { index: this.#device.resends.indexOf(message), link: unhex(link) } })
-    this.#device.keyRequests.drop(link)
-    if ((message.from ?? this.permalink) === this.permalink) this.#device.keyRequests.noteUnsent(link)
-    await this.#device.sender.noteErased(link)
-    await this.#device.messenger?.deleteCopies(link)
-    return reason !== 'pruned'
-  }
-
-  /** @param {import('signet-client').Place & { to: string }} sent */
-  async askToErase (sent) {
-    const { link } = placeOf(sent)
-    this.#device.keyRequests.noteUnsent(link)
-    return this.send(sent.to, String(this.#device.resends.indexOf(sent)), { type: 'signet.erase', replyTo: link })
-  }
+  async erase (message) { await this.#open.unsends.erase(message) }
+  async askToErase (sent) { return this.#open.unsends.askToErase(sent) }
+  takeBack (sent) { return this.#device.unsends.takeBack(sent) }
 
   async emptyInbox ({ unread = false } = {}) {
     const connection = await (unread ? this.#attached() : this.#device.confirmed())
-    await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.inbox.handled })
-  }
-
-  async takeBack (sent) {
-    const { unsends } = this.#open
-    if ((sent.from ?? this.permalink) !== this.permalink) throw wrong('Only its author can unsend a message')
-    placeOf(sent)
-    // The index of a post in the history is that of the room's copy, but the cluster erases a post by its original.
-    const { to, group, link, originalIndex } = sent
-    const original = originalIndex ? { to, group, link, index: originalIndex } : sent
-    return unsends.run(original, () => this.#unsend(original))
-  }
-
-  async #unsend (sent) {
-    const { attachment, messenger, resends, sender, unsends } = this.#device
-    const { link } = sent
-    await unsends.retry(() => attachment.attached())
-    const resent = resends.find(link)
-    await sender.noteErased(link)
-    if (resent) {
-      await this.takeBack({ to: sent.to, group: sent.group, ...resent })
-      resends.drop(link)
-    }
-    await unsends.unsendEarlierLinks(sent)
-    const { answered } = await messenger?.takeBack(sent) ?? {}
-    const result = await this.#eraseOrAsk(sent)
-    await answered
-    return result
-  }
-
-  async #eraseOrAsk (sent) {
-    const { attachment, messenger, readers, unsends } = this.#device
-    const erase = () => unsends.retry(() => this.#eraseAllCopies(sent))
-    if (sent.group) {
-      // Members delete their own copies when asked. Those on the nodes are erased as well.
-      await unsends.retryForNewPost(erase).catch(ignoreIfTooLate)
-      return 'asked'
-    }
-    try {
-      if (await erase()) return 'erased'
-    } catch (error) {
-      ignoreIfTooLate(error)
-    }
-    await unsends.retry(async () => readers.refresh(await attachment.attached(), [sent.to]))
-    if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)
-    return 'asked'
+    await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.handled })
   }
 
   // ---- of messengers ------------------------------------------------------------------------------------------------
 
   get contacts () { return this.#messenger.contacts.all }
-  get groups () { return this.#messenger.groups.rosters.all }
+  get groups () { return this.#messenger.rosters.all }
   history (chat = undefined) { return this.#messenger.history.of(chat) }
   async historyPage (chat = undefined, page = {}) { return this.#messenger.history.page(chat, page) }
+  async catchUp () { await this.#messenger.readInbox() }
   async chats () { return this.#messenger.history.chats() }
   markRead (message) { this.#messenger.marks.read(message.link) }
   async setContact (permalink, name) { await this.#messenger.contacts.set(permalinkOf(permalink), name) }

@@ -12,7 +12,8 @@ export const earliest = (stamp, now) => ({
 })
 
 /** @type {(stamp: Times | undefined, ms: number, now: Times) => boolean} */
-export const hasPassed = (stamp, ms, now) => stamp?.local + ms < now.local && stamp.cluster + ms < now.cluster
+export const hasPassed = (stamp, ms, now) =>
+  stamp !== undefined && stamp.local + ms < now.local && stamp.cluster + ms < now.cluster
 
 export class Clock {
   /** The cluster time minus the monotonic time of this process. @type {number | undefined} */
@@ -33,6 +34,11 @@ export class Clock {
   get times() {
     if (this.#offset === undefined) return undefined
     return { local: Date.now(), cluster: Math.round(this.#offset + performance.now()) }
+  }
+
+  /** The cluster time, or the local time until a node has told it. */
+  get now() {
+    return this.times?.cluster ?? Date.now()
   }
 
   /** The time that all known clocks have reached. */

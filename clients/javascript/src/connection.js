@@ -10,7 +10,7 @@ import { readLine } from './values.js'
 import { Watch, silenceMsMax } from './watch.js'
 
 /** The topics that speak JSON. */
-const desks = ['readers', 'signal', 'file', 'object', 'account', 'query', 'progress']
+const desks = ['readers', 'signal', 'file', 'object', 'account', 'query', 'progress', 'push']
 /** All that an application in the background sends. */
 const keepAliveS = 240
 const busyMs = 200
@@ -43,6 +43,8 @@ export class Connection {
   /** Has whoever answers proved the key that he names? Else his reasons are nobody's. */
   isProven = false
   url
+  /** Resolves when the node has answered the first subscription, or the connection is over. */
+  subscribed
   /** Of files. What comes down must leave the node room for deliveries. */
   up = new Pace(64)
   down = new Pace(24)
@@ -147,7 +149,8 @@ export class Connection {
       client.reschedulePing(true)  // its own watch knows only whole packets
     })
     const offers = String(connack.properties?.userProperties?.offers).split(',')
-    await this.#subscribe('receipts', 'session', 'identity', ...desks.filter((name) => offers.includes(name)))
+    // The node handles packets in order, so requests need not wait for this.
+    this.subscribed = this.#subscribe('receipts', 'session', 'identity', ...desks.filter((name) => offers.includes(name))).catch((error) => this.#over(error))
   }
 
   #explain (code, what, cause) {

@@ -5,10 +5,19 @@ import { attempt, bytesOf } from './values.js'
 /** Must have resolved before anything else of this file is called. */
 export const ready = () => sodium.ready
 
-export const hex = (bytes) => sodium.to_hex(bytes)
-export const unhex = (text) => text === '' ? new Uint8Array(0) : sodium.from_hex(text)
-export const base64 = (bytes) => sodium.to_base64(bytes, sodium.base64_variants.URLSAFE_NO_PADDING)
-export const unbase64 = (text) => sodium.from_base64(text, sodium.base64_variants.URLSAFE_NO_PADDING)
+/** The entry point for Node.js replaces these with faster ones. */
+export const encodings = {
+  hex: (bytes) => sodium.to_hex(bytes),
+  unhex: (text) => sodium.from_hex(text),
+  base64: (bytes) => sodium.to_base64(bytes),  // libsodium's default is URL-safe and without padding
+  unbase64: (text) => sodium.from_base64(text)
+}
+
+const noBytes = new Uint8Array(0)
+export const hex = (bytes) => encodings.hex(bytes)
+export const unhex = (text) => text === '' ? noBytes : encodings.unhex(text)
+export const base64 = (bytes) => encodings.base64(bytes)
+export const unbase64 = (text) => encodings.unbase64(text)
 export const random = (count) => sodium.randombytes_buf(count)
 
 export function equal (a, b) {
@@ -19,10 +28,14 @@ export function equal (a, b) {
 
 /** Bytes and texts one after the other. */
 export function join (...parts) {
-  const all = parts.map((part) => typeof part === 'string' ? bytesOf(part) : part)
-  const out = new Uint8Array(all.reduce((sum, part) => sum + part.length, 0))
+  let size = 0
+  for (let i = 0; i < parts.length; ++i) {
+    if (typeof parts[i] === 'string') parts[i] = bytesOf(parts[i])
+    size += parts[i].length
+  }
+  const out = new Uint8Array(size)
   let at = 0
-  for (const part of all) {
+  for (const part of parts) {
     out.set(part, at)
     at += part.length
   }
@@ -36,7 +49,8 @@ export function number (value, bytes) {
   return out.slice(8 - bytes)
 }
 
-const labelled = (label, parts) => join(`signet/v1/${label}\0`, ...parts)
+const prefixes = {}
+const labelled = (label, parts) => join(prefixes[label] ??= bytesOf(`signet/v1/${label}\0`), ...parts)
 
 export const hash = (label, ...parts) => sodium.crypto_generichash(32, labelled(label, parts), null)
 

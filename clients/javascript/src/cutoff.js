@@ -54,7 +54,7 @@ export function makeCutoff(device, { snapshot, links, open, hidden, isComplete, 
 
 /** @param {Uint8Array | undefined} raw */
 export function readCutoff(raw) {
-  if (!(raw?.length >= headBytes) || (raw.length - headBytes) % entryBytes !== 0) return undefined
+  if (!raw || raw.length < headBytes || (raw.length - headBytes) % entryBytes !== 0) return undefined
   const entries = inParts(raw.subarray(headBytes), entryBytes).map((each) => ({
     tag: hex(each.subarray(0, 8)),
     n: numberOf(each.subarray(8, 16)),

@@ -3,6 +3,9 @@ import { ObjectKeys } from './account/object-keys.js'
 import { Attachment } from './attachment.js'
 import { Clock } from './clock.js'
 import { unhex } from './crypto.js'
+import { Invitations } from './devices/invitations.js'
+import { OwnDevices } from './devices/own-devices.js'
+import { RecoveryKeys } from './devices/recovery-keys.js'
 import { Directory } from './directory.js'
 import { Encryption } from './encryption.js'
 import { SignetError } from './errors.js'
@@ -14,41 +17,72 @@ import { Messenger } from './messenger/messenger.js'
 import { Missing } from './missing.js'
 import { temporary } from './outbox.js'
 import { Outcomes } from './outcomes.js'
+import { notLoaded, partsOf } from './parts.js'
+import { Push } from './push.js'
+import { Queue } from './queue.js'
 import { Readers } from './readers.js'
 import { ReadingKeys } from './reading-keys.js'
 import { Receiver } from './receiver.js'
-import { RecoveryReader } from './recovery-reader.js'
 import { Removals } from './removals.js'
-import { Resends } from './resends.js'
-import { ReusedNumbers } from './reused-numbers.js'
+import { Resends } from './restore/resends.js'
+import { Restore } from './restore/restore.js'
 import { Self } from './self.js'
 import { Sender } from './sender.js'
 import { Signals } from './signals.js'
 import { State } from './state.js'
 import { Unsends } from './unsends.js'
+import { closedError } from './values.js'
 
-/** @typedef {import('./connection.js').Connection} Connection */
+/** @typedef {import('./message.js').InboxEntry} InboxEntry */
+
+/**
+ * @typedef {import('./connection.js').Connection} Connection
+ * @typedef {import('signet-client').Store & { wasLost?: () => boolean, onLost?: (listener: (error: SignetError) => void) => void }} OwnStore
+ */
 
 const closingMsMax = 5000
 const confirmMsMax = 20000
 const tendingMs = 3600000
+/** The rows of what an application displays. */
+const shownRows = /^(out|wish|upload|history|contact|group|charter|missing|aside)\/|^profile\/wished/
 /** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
 const [retryMsMin, retryMsMax] = [500, 30000]
 
-/** One opening of a store: its parts, which find each other here, and their beginning and end. */
+/** One opening of a store: it creates the parts of the client, and starts and stops them. */
 export class Device {
   isClosing = false
   /** Why it has ended. @type {SignetError | null} */
   closed = null
+  /** @type {Promise<void> | null} */
   #stopped = null
   #onEnd
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
-  /** Where the inbox ended at what time: when it is read so far, keys that were old then can go. */
+  /** Where the inbox ended at what time: when it is read so far, keys that were old then can go. @type {{ position: number, time?: import('./clock.js').Times } | null} */
   #goal = null
+  /** @type {Connection | null} */
   #readsOn = null
 
+  // These parts need the contents of the store, so `load` creates them.
+  /** @type {State} */
+  state = notLoaded
+  /** @type {Directory} */
+  directory = notLoaded
+  /** @type {ReadingKeys} */
+  keys = notLoaded
+  /** @type {HeldFiles} */
+  heldFiles = notLoaded
+  /** @type {Outcomes} */
+  outcomes = notLoaded
+  /** @type {Sender} */
+  sender = notLoaded
+  /** @type {Inbox} */
+  inbox = notLoaded
+  /** @type {Messenger | undefined} */
+  messenger
+
   /**
-   * @param {import('./client.js').Signet} client @param {import('./events.js').Events} events @param {import('signet-client').Store} store
+   * @param {import('./client.js').Signet} client @param {import('./events.js').Events} events @param {OwnStore} store
    * @param {any} options @param {(error: SignetError, isHeard: boolean) => void} onEnd
    */
   constructor(client, events, store, options, onEnd) {
@@ -57,63 +91,75 @@ export class Device {
     this.store = store
     this.options = options
     this.#onEnd = onEnd
+    const create = partsOf(this)
+    this.create = create
     this.clock = new Clock()
-    this.self = new Self(this)
-    this.account = new Account(this)
-    this.objectKeys = new ObjectKeys(this)
-    this.encryption = new Encryption(this)
-    this.keyRequests = new KeyRequests(this)
-    this.removals = new Removals(this)
-    this.resends = new Resends(this)
-    this.reusedNumbers = new ReusedNumbers(this)
-    this.unsends = new Unsends(this)
-    this.missing = new Missing(this)
-    this.attachment = new Attachment(this)
-    this.readers = new Readers(this)
-    this.receiver = new Receiver(this)
-    this.recoveryReader = new RecoveryReader(this)
-    this.signals = new Signals(this)
-    this.uploads = new Uploads(this)
+    this.self = create(Self)
+    this.account = create(Account)
+    this.objectKeys = create(ObjectKeys)
+    this.encryption = create(Encryption)
+    this.keyRequests = create(KeyRequests)
+    this.removals = create(Removals)
+    this.resends = create(Resends)
+    this.restore = create(Restore)
+    this.unsends = create(Unsends)
+    this.missing = create(Missing)
+    this.attachment = create(Attachment)
+    this.readers = create(Readers)
+    this.receiver = create(Receiver)
+    this.signals = create(Signals)
+    this.invitations = create(Invitations)
+    this.ownDevices = create(OwnDevices)
+    this.recoveryKeys = create(RecoveryKeys)
+    this.push = create(Push)
+    this.queue = create(Queue)
+    this.uploads = create(Uploads)
   }
 
   async load() {
+    const { create } = this
     this.state = await State.open(this.store)
     this.state.failed.then((error) => this.stop(error))
+    this.store.onLost?.((error) => this.stop(error))
+    this.state.onWritten = (changes) => {
+      if (this.events.has('change') && Object.keys(changes).some((key) => shownRows.test(key))) this.emit('change')
+    }
     await this.self.load()
-    this.directory = new Directory(this.state, (news) => this.emit('device', news))
-    this.keys = new ReadingKeys(this)
-    this.heldFiles = new HeldFiles(this)
-    this.outcomes = new Outcomes(this)
+    this.directory = new Directory(
+      this.state,
+      (news) => news.who === this.self.permalink || this.emit('device', news),
+      (who) => who === this.self.permalink && this.ownDevices.reportChanges()
+    )
+    this.ownDevices.reportChanges()
+    this.keys = create(ReadingKeys)
+    this.heldFiles = create(HeldFiles)
+    this.outcomes = create(Outcomes)
     this.uploads.load()
-    this.sender = new Sender(this)
-    this.messenger = this.options.messenger ? new Messenger(this) : undefined
+    this.sender = create(Sender)
+    this.messenger = this.options.messenger ? create(Messenger) : undefined
     this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
-      handle: (entry) => this.receiver.take(entry).then(() => this.#forget()),
-      tellGone: (gone) => {
-        this.emit('gone', gone)
-        this.messenger?.noteGone()
+      handle: (/** @type {InboxEntry} */ entry) => this.receiver.take(entry).then(() => this.#forget()),
+      tellGone: (/** @type {any} */ gone) => {
+        if (!this.messenger?.handover.isPart(gone.link)) {
+          this.emit('gone', gone)
+          this.messenger?.noteGone()
+        }
         this.#forget()
       },
-      tellReadAgain: (hasChanged) => {
-        this.readers.distrustIndex()
-        this.messenger?.groups.keys.retire()
-        if (!hasChanged) return
-        this.messenger?.posts.beginRecheck()
-        this.messenger?.history.restores.noteChangedInbox()
-      },
+      tellReadAgain: (hasChanged) => this.restore.inboxIsReadAgain(hasChanged),
       tellKnown: (entry) => {
-        this.receiver.noteKnown(entry)
+        this.restore.noteKnown(entry)
         this.#forget()
       },
-      acknowledgeMax: () => this.heldFiles.acknowledgeMax,
-      report: (error) => this.report(error),
+      acknowledgeMax: () => Math.min(this.heldFiles.acknowledgeMax, this.messenger?.backlog.handledMax ?? Infinity),
+      report: (/** @type {SignetError} */ error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice,
       hasOwnCursor: this.self.isFirstDevice || Boolean(this.self.stored.joined)
     })
     await this.messenger?.history.load()
   }
 
-  /** Who takes what comes on each topic. */
+  /** Who takes what comes on each topic. @type {Record<string, (payload: any) => void>} */
   takers = {
     receipts: (payload) => this.sender.takeReceipt(payload),
     seal: (payload) => this.sender.prover.take(payload),
@@ -133,10 +179,17 @@ export class Device {
     this.events.report(error)
   }
 
-  /** @param {import('./message.js').Draft} draft @param {boolean} [isOfEarlierRun] */
-  send(draft, isOfEarlierRun) {
-    this.receiver.noteCall()
-    return draft.group ? this.messenger.groups.post(draft, isOfEarlierRun) : this.sender.send(draft, isOfEarlierRun)
+  /** The position of the inbox up to which the application has handled every message. */
+  get handled() {
+    return Math.min(this.inbox.handled, this.messenger?.backlog.handledMax ?? Infinity)
+  }
+
+  /** Call it when `open` is about to resolve, after which the application adds its listeners. */
+  reportLostStore() {
+    if (!this.store.wasLost?.() || !this.self.isFirstDevice) return
+    const what = 'The browser has deleted the store, so a new identity was created'
+    const advice = 'To recover the earlier identity instead, open the store with create: false.'
+    setTimeout(() => this.report(new SignetError('store_damaged', what, { reason: 'missing', advice })))
   }
 
   /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */
@@ -159,11 +212,13 @@ export class Device {
       throw error
     }
     await this.onTheSide(connection, this.keys.announce(connection).catch(noteFailure))
-    await this.onTheSide(connection, this.recoveryReader.publishIfLost(connection).catch(noteFailure))
+    await this.onTheSide(connection, this.restore.publishLostKeys(connection).catch(noteFailure))
     await this.onTheSide(connection, this.self.settle(connection).catch(noteFailure))
     // Before the inbox is read, because posts need their rosters.
     if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))
-    if (this.messenger) await this.onTheSide(connection, this.messenger.checkLastSent(connection))
+    await this.onTheSide(connection, this.restore.checkLastSent(connection))
+    await this.onTheSide(connection, this.invitations.removeExpired(connection).catch(noteFailure))
+    await this.onTheSide(connection, this.push.renew(connection).catch(noteFailure))
     if (connection.isOver) return
     if (this.account.isUsed) this.account.changed()
     this.#timer = mustRetry
@@ -188,6 +243,7 @@ export class Device {
       this.#goal = null
       this.keys.forget(goal.time)
       this.keyRequests.dropOld()
+      this.restore.caughtUp()
       this.messenger?.caughtUp(goal.time)
       if (goal.time) this.heldFiles.expire(goal.time)
     })
@@ -199,6 +255,7 @@ export class Device {
     this.outcomes.resume()
     this.sender.begin()
     this.uploads.resume()
+    this.ownDevices.begin()
     this.messenger?.begin(connection)
   }
 
@@ -238,10 +295,11 @@ export class Device {
   }
 
   async close() {
-    const error = new SignetError('closed', 'The client was closed')
+    const error = closedError()
     if (!this.closed) {
       this.#interrupt()
-      await Promise.all([this.inbox.stop(closingMsMax), this.messenger?.contacts.sayGoodbye()])
+      const handling = Promise.race([this.messenger?.backlog.whenIdle(), this.attachment.pause(closingMsMax)])
+      await Promise.all([this.inbox.stop(closingMsMax), handling, this.messenger?.contacts.sayGoodbye()])
       const late = this.attachment.pause(closingMsMax)
       const unfinished = [
         this.account.flush(),
@@ -268,6 +326,7 @@ export class Device {
     return this.#stopped
   }
 
+  /** @param {SignetError} error @param {boolean} isHeard */
   async #end(error, isHeard) {
     this.closed = error
     this.#interrupt()

@@ -15,12 +15,14 @@ export const forkedIdentity = 'forked_identity'
 export class Directory {
   #state
   #tell
+  #onLearned
   #chains = new Map()  // permalink in hex → versions
   #asked = new Map()   // correlation → resolve
   #lastCorrelation = 0
 
   /** @param {import('./state.js').State} state @param {(news: { who: string, device: string }) => void} tell of a new device of somebody known */
-  constructor (state, tell = () => {}) {
+  constructor (state, tell = () => {}, onLearned = (who) => {}) {
+    this.#onLearned = onLearned
     this.#tell = tell
     this.#state = state
   }
@@ -105,7 +107,8 @@ export class Directory {
 
   /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[], lineages: Record<string, string> }} */
   known (/** @type {string} */ who) {
-    return { versions: 0, devices: [], retired: [], lineages: {}, ...this.#state.peek(`chain/${who}`) }
+    const saved = this.#state.peek(`chain/${who}`)
+    return saved?.lineages ? saved : { versions: 0, devices: [], retired: [], lineages: {}, ...saved }
   }
 
   learn (permalink, chain) {
@@ -132,6 +135,7 @@ export class Directory {
       this.#state.set({ [`versions/${name}`]: { last: chain.length, signed: chain.slice(1).slice(-keptVersionsMax).map((each) => base64(each)) } })
     }
     this.#chains.set(name, versions)
+    this.#onLearned(name)
     return versions
   }
 
@@ -141,7 +145,7 @@ export class Directory {
     return kept && hex(checkVersion(unbase64(kept)).link)
   }
 
-  /** The versions of an identity that were checked last, in this run. */
+  /** The versions of an identity that were checked last, in this run. @returns {any[]} */
   versions (/** @type {string} */ who) {
     return this.#chains.get(who) ?? []
   }

@@ -1,7 +1,9 @@
 import { keyForDevices, keyForGroup } from './box.js'
 import { base64, hash, hex, unbase64 } from './crypto.js'
 import { SignetError } from './errors.js'
+import { membersOf } from './groups/rosters.js'
 import { mayShare } from './lineage.js'
+import { wrong } from './values.js'
 
 /**
  * The key of a waiting message. `at`: when it was last found right. `audience`: a digest of whom it is for.
@@ -13,13 +15,25 @@ import { mayShare } from './lineage.js'
 const storedKey = ({ secret, head }) => ({ secret: base64(secret), head: base64(head), at: Date.now() })
 const digestOf = (/** @type {unknown[]} */ ...values) => hex(hash('audience', JSON.stringify(values)).subarray(0, 16))
 
-/** Chooses for whom a message is encrypted, from what `Readers` and the rosters know now. docs/privacy.md has the table. */
+/** Chooses for whom a message is encrypted, from what `Readers` and the rosters know now. docs/security/privacy.md has the table. */
 export class Encryption {
-  #device
+  static uses = /** @type {const} */ ([
+    'directory',
+    'events',
+    'groupKeys',
+    'keyRequests',
+    'objectKeys',
+    'readers',
+    'rosters',
+    'self',
+    'sender'
+  ])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('./parts.js').Parts<typeof Encryption.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /**
@@ -32,13 +46,14 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forGroup({ group, sealed }) {
-    const { messenger, readers, sender } = this.#device
+  #forGroup({ group, sealed, isQuiet }) {
+    const { readers, sender, rosters, groupKeys } = this.#parts
+    if (!groupKeys && !sealed) throw wrong('A post needs Signet.open({ messenger: true })')
     // Posts that precede this identity's own leaving still go out, although it is no longer in the roster.
-    if (sealed && (!messenger || sender.isLeaving(group))) return { sealed }
-    const secret = messenger.groups.currentKey(group)
+    if (!groupKeys || !rosters || (sealed && sender.isLeaving(group))) return { sealed }
+    const secret = groupKeys.choose(group, isQuiet)
     // A member may be absent because a restore of the cluster has lost the identity, and not because it was erased.
-    const absent = messenger.groups.rosters.show(group).members.filter((who) => readers.of(who).isAbsent)
+    const absent = membersOf(rosters.get(group)).filter((who) => readers.of(who).isAbsent)
     return {
       sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)),
       unreadableOn: absent.flatMap((who) => readers.of(who).able)
@@ -47,7 +62,7 @@ export class Encryption {
 
   /** @param {any} message @returns {Choice} */
   #forPerson({ to, tag, privacy, version, sealed, forDevice, isQuiet }) {
-    const { readers, self, objectKeys, events } = this.#device
+    const { readers, self, objectKeys, events } = this.#parts
     const { versions, keys, unable, isPrivate, isBot, readsNotes } = readers.of(to)
     if (readers.isOffered && versions === 0)
       throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
@@ -66,7 +81,7 @@ export class Encryption {
       const advice = 'Ask the recipient to connect, and then send the message again.'
       throw new SignetError('not_private', what, { to, tag, reason: 'stale_key', advice })
     }
-    this.#device.keyRequests.noteAddressed(to)
+    this.#parts.keyRequests.noteAddressed(to)
     if (forDevice) return this.#forDevice(to, forDevice, sealed)
     const ours = readers.of(self.permalink)
     const audience = digestOf(keys, ours.able)
@@ -84,7 +99,7 @@ export class Encryption {
    * @param {string} to @param {string} target @param {StoredKey} [sealed] @returns {Choice}
    */
   #forDevice(to, target, sealed) {
-    const { directory, readers } = this.#device
+    const { directory, readers } = this.#parts
     const { lineages } = directory.known(to)
     const { able, records } = readers.of(to)
     const keys = able.filter((device) => mayShare(lineages, device, target)).map((device) => records[device].key)
@@ -100,6 +115,6 @@ export class Encryption {
   /** The cluster has accepted this message. @param {any} message */
   accepted({ version, sealed }) {
     if (version && sealed)
-      this.#device.objectKeys.keep(version.permalink, unbase64(sealed.secret), { audience: sealed.devices })
+      this.#parts.objectKeys.keep(version.permalink, unbase64(sealed.secret), { audience: sealed.devices })
   }
 }

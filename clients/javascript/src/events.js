@@ -9,6 +9,8 @@ const names = [
   'error',
   'clear',
   'device',
+  'deviceRemoved',
+  'change',
   'healed',
   'signal',
   'progress',
@@ -20,6 +22,7 @@ const names = [
   'history',
   'presence'
 ]
+/** @type {Record<string, string>} */
 const clearBecause = {
   bot: 'it is a bot, and the nodes that run it can read them',
   no_key: 'its client does not read private messages',
@@ -57,7 +60,7 @@ export class Events {
     for (const listener of this.listeners[event]) {
       try {
         emitted.results.push(listener(...values))
-      } catch (problem) {
+      } catch (/** @type {any} */ problem) {
         emitted.hasThrown = true
         console.error(`signet: the listener of ${event} threw`, problem)
       }
@@ -65,7 +68,7 @@ export class Events {
     return emitted
   }
 
-  /** Nothing goes wrong silently. */
+  /** Nothing goes wrong silently. @param {unknown} error */
   report(error) {
     if (this.listeners.error.length === 0) console.error(error)
     this.emit('error', error)

@@ -5,8 +5,8 @@
  * Returns when the message in this row expires, or undefined if the row holds no disappearing message.
  * @param {string | undefined} text
  */
-export function expiryOfText(text) {
-  const found = text?.match(/"expires":(\d+)/)
+export function expiryOfText(text = '') {
+  const found = text.match(/"expires":(\d+)/)
   return found && /"(body|bytes)":"/.test(text) ? Number(found[1]) : undefined
 }
 

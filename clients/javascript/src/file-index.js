@@ -51,7 +51,8 @@ export async function openFileIndex(path) {
   /** @param {string[]} keys */
   async function compact(keys) {
     const sorted = [...keys].sort()
-    const ranges = keys.length > separateCompactionsMax ? [[sorted[0], sorted.at(-1)]] : keys.map((key) => [key, key])
+    const ranges =
+      keys.length > separateCompactionsMax ? [[sorted[0], sorted[sorted.length - 1]]] : keys.map((key) => [key, key])
     for (const [first, last] of ranges) {
       await level.compactRange(first, last)
       // A background compaction may have moved the value below the deepest level that the first call chose.

@@ -122,6 +122,12 @@ export function fileStore (path) {
     keepFile: async (_, file) => file.place,
     findFile,
 
+    /** It is read first, so that no other file is deleted by mistake. */
+    async destroy () {
+      await this.load()
+      await fs.rm(`${path}.history`, { recursive: true, force: true }).then(() => fs.rm(path)).finally(() => this.close())
+    },
+
     async close () {
       await file.close()
       await fs.rm(`${path}.lock`, { force: true })

@@ -8,20 +8,22 @@ const holdMsDefault = 30 * dayMs
  * file that has not been opened. Durable: `heldfile/LINK`, or `heldfile/locked LINK` while the message waits for its key: {position, since}.
  */
 export class HeldFiles {
-  #device
+  static uses = /** @type {const} */ (['attachment', 'clock', 'inbox', 'options', 'readers', 'self', 'state'])
+
+  #parts
   /** Link → position. @type {Map<string, number>} */
   #positions
   /** The last message that was opened late: the position of its key, and its own. @type {{ at: number, from?: number } | undefined} */
   #unlocked
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.#positions = new Map(device.state.under('heldfile/').map(([link, { position }]) => [link, position]))
+  /** @param {import('./parts.js').Parts<typeof HeldFiles.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.#positions = new Map(parts.state.under('heldfile/').map(([link, { position }]) => [link, position]))
   }
 
   get #holdMs() {
-    return this.#device.readers.deletesRead ? (this.#device.options.holdFilesMs ?? holdMsDefault) : 0
+    return this.#parts.readers.deletesRead ? (this.#parts.options.holdFilesMs ?? holdMsDefault) : 0
   }
 
   get acknowledgeMax() {
@@ -32,22 +34,22 @@ export class HeldFiles {
 
   /** A recovered device also holds the earlier files that no device has acknowledged. @param {import('./message.js').Facts} facts */
   isUnacknowledged({ position }) {
-    const { old = 0, read = old } = this.#device.self.stored.joined ?? {}
+    const { old = 0, read = old } = this.#parts.self.stored.joined ?? {}
     return position > Math.min(old, read)
   }
 
   /** The rule may have been set since the node was last asked. One answer covers all messages that were in the inbox then. */
   async refreshRule() {
-    const { readers, inbox, attachment, options } = this.#device
+    const { readers, inbox, attachment, options } = this.#parts
     if (!readers.isOffered || readers.deletesRead || options.holdFilesMs === 0) return
     if (inbox.begun > readers.inboxEnd) await readers.refresh(await attachment.attached(), [])
   }
 
   /** @param {import('./message.js').Facts} facts of a message with a file */
   hold({ link, position }) {
-    const { state, inbox, clock } = this.#device
+    const { state, inbox, clock } = this.#parts
     if (this.#holdMs === 0) return
-    const original = position === this.#unlocked?.at ? this.#unlocked.from : this.#positions.get(link)
+    const original = position === this.#unlocked?.at ? this.#unlocked?.from : this.#positions.get(link)
     // After a restore of the cluster, the positions that the app sees are above those of the inbox.
     this.#positions.set(link, Math.min(original ?? position, position, inbox.begun))
     state.set({ [`heldfile/${link}`]: { position: this.#positions.get(link), since: clock.times } })
@@ -72,13 +74,13 @@ export class HeldFiles {
   /** The file was opened, or its message is deleted. @param {string} link */
   release(link) {
     if (!this.#positions.delete(link)) return
-    this.#device.state.set({ [`heldfile/${link}`]: null })
-    this.#device.inbox?.acknowledgeMore()
+    this.#parts.state.set({ [`heldfile/${link}`]: null })
+    this.#parts.inbox?.acknowledgeMore()
   }
 
   /** @param {import('./clock.js').Times} time */
   expire(time) {
-    for (const [link, { since }] of this.#device.state.under('heldfile/'))
+    for (const [link, { since }] of this.#parts.state.under('heldfile/'))
       if (hasPassed(earliest(since, time), this.#holdMs, time)) this.release(link)
   }
 }

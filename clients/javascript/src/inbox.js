@@ -120,8 +120,7 @@ export class Inbox {
     this.#connection = connection
     this.#acknowledged = 0
     this.#isUnconfirmed = this.#last !== undefined
-    await connection.request({ which: 'explicitAcks', explicitAcks: true })
-    await this.#subscribe(connection)
+    await this.#subscribe(connection, connection.request({ which: 'explicitAcks', explicitAcks: true }))
     this.#acknowledge()
   }
 
@@ -132,17 +131,17 @@ export class Inbox {
     this.#waitingBytes = 0
   }
 
-  async #subscribe (connection) {
+  async #subscribe (connection, earlierRequest = undefined) {
     this.#isPaused = false
-    if (this.#begun !== undefined) await this.#deliverFrom(connection, this.#begun + 1)
-    // The first request has shown that the inbox is long enough.
-    if (this.#isUnconfirmed && this.#last) await this.#deliverFrom(connection, this.#last.position)
+    await Promise.all([earlierRequest, this.#begun !== undefined && this.#deliverFrom(connection, this.#begun + 1)])
     await connection.subscribeToInbox()
   }
 
   async #deliverFrom (connection, position) {
+    // The first request shows that the inbox is long enough.
+    const positions = this.#isUnconfirmed && this.#last ? [position, this.#last.position] : [position]
     try {
-      await connection.request({ which: 'deliverFrom', deliverFrom: position })
+      await Promise.all(positions.map((deliverFrom) => connection.request({ which: 'deliverFrom', deliverFrom })))
       this.#timesBehind = 0
     } catch (error) {
       if (error.code !== 'not_found') throw error
@@ -177,7 +176,7 @@ export class Inbox {
     this.#waitingBytes += payload.length
     if (this.#waitingBytes > waitingBytesMax && !this.#isPaused) {
       this.#isPaused = true
-      this.#connection.unsubscribeFromInbox().catch(() => {})
+      this.#connection.unsubscribeFromInbox().catch(() => {})  // it fails only with its connection
     }
     this.#working ??= this.#work().finally(() => { this.#working = null })
   }

@@ -1,5 +1,5 @@
 // Promises for IndexedDB requests and transactions.
-import { SignetError } from './errors.js'
+import { takenOverError } from './values.js'
 
 /** @type {(request: IDBRequest) => Promise<any>} */
 export const settled = (request) =>
@@ -12,6 +12,5 @@ export const settled = (request) =>
 export const finished = (transaction) =>
   new Promise((resolve, reject) => {
     transaction.oncomplete = () => resolve()
-    transaction.onabort = () =>
-      reject(transaction.error ?? new SignetError('taken_over', 'Another tab has opened this store'))
+    transaction.onabort = () => reject(transaction.error ?? takenOverError())
   })

@@ -19,11 +19,27 @@ const lockedCharactersMax = 8 * 1024 * 1024
  * of each encryption key that was recently used for this recipient to {device, at}.
  */
 export class KeyRequests {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'clock',
+    'directory',
+    'heldFiles',
+    'keys',
+    'missing',
+    'objectKeys',
+    'readers',
+    'report',
+    'self',
+    'sender',
+    'state',
+    'unsends'
+  ])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('./parts.js').Parts<typeof KeyRequests.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /**
@@ -32,9 +48,10 @@ export class KeyRequests {
    * @param {string} to
    */
   noteAddressed(to) {
-    const { state, readers, self } = this.#device
+    const { state, readers, self } = this.#parts
     const now = Date.now()
     const before = state.peek(`addressed/${to}`) ?? {}
+    /** @type {Record<string, { device: string, at: number }>} */
     const changes = {}
     for (const { able, records } of [readers.of(self.permalink), readers.of(to)]) {
       for (const device of able) {
@@ -49,12 +66,12 @@ export class KeyRequests {
 
   /** The key of this message is no longer sent to anybody. @param {string} link */
   noteUnsent(link) {
-    this.#device.state.set({ [`unsent/${link}`]: Date.now() })
+    this.#parts.state.set({ [`unsent/${link}`]: Date.now() })
   }
 
   /** Asks if this message, which cannot be decrypted, is for a deleted key. @param {Facts} facts @param {Uint8Array} previous */
   ask(facts, previous) {
-    const { state, keys, sender, self } = this.#device
+    const { state, keys, sender, self } = this.#parts
     const { from, device, link, n, time, expires, position, bytes } = facts
     if (position <= self.stored.joined?.old || !keys.deleted.some((name) => isEncryptedTo(bytes, unhex(name)))) return
     const size = state.under('locked/').reduce((sum, [, row]) => sum + row.facts.bytes.length, 0)
@@ -68,12 +85,12 @@ export class KeyRequests {
 
   /** Whether this message is kept until its key arrives. @param {string} link */
   isWaiting(link) {
-    return Boolean(this.#device.state.peek(`locked/${link}`))
+    return Boolean(this.#parts.state.peek(`locked/${link}`))
   }
 
   /** Sends the key to a device for which the message was meant, or reports the loss. @param {any} note @param {Uint8Array} head @param {Facts} by */
   async answer(note, head, { from, device, fromRemovedDevice }) {
-    const { state, self, keys, sender, readers, attachment, clock, unsends, directory } = this.#device
+    const { state, self, keys, sender, readers, attachment, clock, unsends, directory } = this.#parts
     const { link, n, previous, time, expires } = note
     if (note.device !== self.key || !isHexId(link) || fromRemovedDevice || !state.get(`lane/${from}`)) return
     if (![n, time, expires ?? 0].every(Number.isSafeInteger) || expires <= clock.reached) return
@@ -102,12 +119,12 @@ export class KeyRequests {
     if (secret && attempt(() => isKeyOf(secret, head, place())))
       return void sender.note(from, { what: 'unlock', link }, secret, { forDevice: device, expires })
     const what = `A device of ${from} cannot decrypt message ${link}, because it was encrypted to a deleted key`
-    this.#device.report(new SignetError('gap', what, { to: from, link }))
+    this.#parts.report(new SignetError('gap', what, { to: from, link }))
   }
 
   /** Returns the message that this key opens, if it is waiting. @param {any} note @param {Uint8Array} secret @param {Facts} by */
   async unlock({ link }, secret, { from, position }) {
-    const { state, attachment, directory, objectKeys, clock } = this.#device
+    const { state, attachment, directory, objectKeys, clock } = this.#parts
     const row = isHexId(link) && state.get(`locked/${link}`)
     if (!row || row.facts.from !== from || row.facts.expires <= clock.reached) return undefined
     const facts = fromStored(row.facts)
@@ -130,7 +147,7 @@ export class KeyRequests {
 
   /** The message was delivered, erased or unsent. @param {string} link @param {string} [author] who has unsent it */
   drop(link, author) {
-    const { state, heldFiles, missing } = this.#device
+    const { state, heldFiles, missing } = this.#parts
     const row = state.get(`locked/${link}`)
     if (!row || row.facts.from !== (author ?? row.facts.from)) return
     state.set({ [`locked/${link}`]: null })
@@ -140,7 +157,7 @@ export class KeyRequests {
 
   /** Deletes the records of messages that are too old for an answer. The time of a name is updated only once a day. */
   dropExpired() {
-    const { state } = this.#device
+    const { state } = this.#parts
     const isRecent = (/** @type {number} */ at) => Date.now() - at < graceMs + dayMs
     for (const [link, at] of state.under('unsent/')) if (!isRecent(at)) state.set({ [`unsent/${link}`]: null })
     for (const [who, names] of state.under('addressed/')) {
@@ -152,7 +169,7 @@ export class KeyRequests {
 
   /** The inbox has been read to its end, so no answer is waiting there. */
   dropOld() {
-    const { state, clock } = this.#device
+    const { state, clock } = this.#parts
     for (const [link, { facts, came }] of state.under('locked/'))
       if (Math.min(facts.expires ?? Infinity, came + 2 * graceMs) <= clock.reached) this.drop(link)
   }

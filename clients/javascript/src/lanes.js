@@ -3,8 +3,13 @@ import { isToMany } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Seen } from './seen.js'
 
+/**
+ * @typedef {import('./state.js').State} State
+ * @typedef {import('./message.js').InboxEntry} InboxEntry
+ */
+
 /** What a bot sends to many is a lane of its own, of which a reader gets only some numbers. */
-const laneOf = (entry) => `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`
+const laneOf = (/** @type {InboxEntry} */ entry) => `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`
 
 /**
  * The lanes of an inbox: for each signing key the last message that the inbox has shown. Numbers rise by one and each message names
@@ -24,7 +29,10 @@ export class Lanes {
   /** Positions that were said to be gone, and that no lane has missed yet. Each explains one number that is left out. */
   gone
 
-  /** isWhole: this store has read the inbox from its beginning, so every lane begins with 1. isAgain: it is to be read again. */
+  /**
+   * isWhole: this store has read the inbox from its beginning, so every lane begins with 1. isAgain: it is to be read again.
+   * @param {State} state @param {{ isWhole: boolean, isAgain: boolean }} fields
+   */
   constructor(state, { isWhole, isAgain }) {
     this.#state = state
     this.#seen = new Seen(state)
@@ -44,6 +52,7 @@ export class Lanes {
     this.gone = 0
   }
 
+  /** @param {InboxEntry} entry */
   leaveOut({ link }) {
     this.#leftOut.add(hex(link))
   }
@@ -52,7 +61,7 @@ export class Lanes {
     ++this.gone
   }
 
-  /** Why a node that tells the truth would not show this message here, or undefined. */
+  /** Why a node that tells the truth would not show this message here, or undefined. @param {InboxEntry} entry */
   judge(entry) {
     const last = this.#state.peek(laneOf(entry))
     const lastN = last?.n ?? last ?? 0
@@ -73,12 +82,15 @@ export class Lanes {
       : new SignetError('withheld', `After n = ${lastN} ${who} comes n = ${entry.n}`, facts)
   }
 
-  /** Was it handled before? */
+  /** Was it handled before? @param {InboxEntry} entry */
   isKnown(entry) {
     return this.#seen.has(laneOf(entry), entry)
   }
 
-  /** Of a new message: an error to report, once for each lane, if its number was used by one that was handled. */
+  /**
+   * Of a new message: an error to report, once for each lane, if its number was used by one that was handled.
+   * @param {InboxEntry} entry
+   */
   findReuse(entry) {
     const lane = laneOf(entry)
     if (!this.#seen.isUsed(lane, entry.n) || this.#reused.has(lane)) return undefined
@@ -90,12 +102,12 @@ export class Lanes {
     )
   }
 
-  /** The application has handled this message. Returns what to store. */
+  /** The application has handled this message. Returns what to store. @param {InboxEntry} entry */
   noteHandled(entry) {
     return this.#seen.add(laneOf(entry), entry)
   }
 
-  /** This message has been shown. Returns what to store. */
+  /** This message has been shown. Returns what to store. @param {InboxEntry} entry */
   follow(entry) {
     const lane = laneOf(entry)
     if (isToMany(entry)) return { [lane]: entry.n }

@@ -13,6 +13,7 @@ export function lineagesOf(versions) {
   /** @type {Map<string, string | undefined>} */
   const lineages = new Map()
   const recoveryKeys = new Set()
+  /** @type {string[]} */
   let before = []
   for (const { signers, devices, paper } of versions) {
     const sponsors = signers.filter((key) => before.includes(key))
@@ -23,7 +24,9 @@ export function lineagesOf(versions) {
     recoveryKeys.add(paper)
     before = devices
   }
-  return Object.fromEntries([...lineages].filter(([device, lineage]) => lineage && before.includes(device)))
+  return Object.fromEntries(
+    [...lineages].flatMap(([device, lineage]) => (lineage && before.includes(device) ? [[device, lineage]] : []))
+  )
 }
 
 /**

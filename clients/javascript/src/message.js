@@ -6,10 +6,17 @@ import { fileType } from './files/tree.js'
 import { isHexId, textOf, wrong } from './values.js'
 
 /**
- * What waits in the outbox; the body in base64.
+ * What waits in the outbox; the body in base64. `isQuiet`: the application has not sent it. `quiet`: whose devices it does not wake.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
- *   expires?: number, privacy?: string, group?: string, sealed?: object, isQuiet?: boolean, membership?: string, forDevice?: string,
+ *   expires?: number, privacy?: string, group?: string, sealed?: import('./encryption.js').StoredKey, isQuiet?: boolean, membership?: string, forDevice?: string,
+ *   quiet?: string, admit?: object, queueId?: string, isLast?: boolean,
  *   replaces?: string, file?: string, version?: import('signet-client').Version }} Draft
+ *
+ * A draft with what the outbox has added to it.
+ * @typedef {Draft & { id: string, sealed: any, outcome: any, link: string, index: number } & Record<string, any>} Outgoing
+ *
+ * A verified message, as envelope.js reads it from a delivery.
+ * @typedef {{ n: number, link: Uint8Array, recipient: Uint8Array, timeMs: number } & Record<string, any>} InboxEntry
  *
  * The fields of a Message, with the time as a number.
  * @typedef {Record<string, any>} Facts
@@ -62,7 +69,7 @@ export function draftOf(
   }
 }
 
-const versionOf = ({ permalink, version, link = new Uint8Array(0), previous }) => ({
+const versionOf = (/** @type {any} */ { permalink, version, link = new Uint8Array(0), previous }) => ({
   permalink: hex(permalink),
   number: version,
   link: hex(link),
@@ -100,7 +107,7 @@ export class Message {
   #facts
   #card
 
-  /** @param {import('./device.js').Device} device @param {Facts} facts */
+  /** @param {Pick<import('./device.js').Device, 'client' | 'options'>} parts @param {Facts} facts */
   constructor({ client, options }, facts) {
     this.#client = client
     this.#facts = facts
@@ -109,6 +116,11 @@ export class Message {
     const onOpened = () => options.present().heldFiles.release(facts.link)
     this.file =
       this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment, onOpened)
+  }
+
+  /** @param {Message} message */
+  static factsOf(message) {
+    return message.#facts
   }
 
   get text() {

@@ -10,36 +10,38 @@ const keyOf = ({ index, link }) => `missing/${sortable(index)} ${link}`
 
 /** The messages that have arrived and cannot be shown, under `missing/INDEX LINK`. */
 export class Missing {
-  #device
+  static uses = /** @type {const} */ (['emit', 'state'])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('./parts.js').Parts<typeof Missing.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @returns {Entry[]} */
   get all() {
-    return this.#device.state.under('missing/').map(([, stored]) => ({ ...stored, time: new Date(stored.time) }))
+    return this.#parts.state.under('missing/').map(([, stored]) => ({ ...stored, time: new Date(stored.time) }))
   }
 
   /** @param {import('./message.js').Facts} facts @param {string} reason @param {string} [chat] */
   add({ link, from, group, index, time }, reason, chat = group ?? from) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const key = keyOf({ index, link })
     if (state.get(key)?.reason === reason) return
     const entry = { link, from, chat, index, time, reason }
     const dropped = state.under('missing/').slice(0, 1 - listedMax)
     state.set({ ...Object.fromEntries(dropped.map(([name]) => [`missing/${name}`, null])), [key]: entry })
-    this.#device.emit('missing', { ...entry, time: new Date(time) })
+    this.#parts.emit('missing', { ...entry, time: new Date(time) })
   }
 
   /** @param {import('./message.js').Facts} facts */
   has(facts) {
-    return Boolean(this.#device.state.get(keyOf(facts)))
+    return Boolean(this.#parts.state.get(keyOf(facts)))
   }
 
   /** The message has been read after all. @param {import('./message.js').Facts} facts */
   remove(facts) {
-    if (this.has(facts)) this.#device.state.set({ [keyOf(facts)]: null })
+    if (this.has(facts)) this.#parts.state.set({ [keyOf(facts)]: null })
   }
 }

@@ -1,7 +1,10 @@
 import { Signet } from './client.js'
+import { encodings } from './crypto.js'
 import { fileStore } from './file-store.js'
+import { nodeEncodings } from './node-encodings.js'
 
 Signet.namedStore = fileStore
+Object.assign(encodings, nodeEncodings)
 
 export { Signet }
 export { SignetError } from './errors.js'

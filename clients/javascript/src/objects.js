@@ -4,6 +4,8 @@ import { SignetError } from './errors.js'
 import { Message, fromStored } from './message.js'
 import { attempt, permalinkOf, wrong } from './values.js'
 
+/** @typedef {Pick<import('./device.js').Device, 'account' | 'attachment' | 'client' | 'messenger' | 'options' | 'receiver' | 'self'>} ObjectParts */
+
 const behindMsMax = 20000
 
 /** @type {(before?: Omit<import('signet-client').Version, 'previous'>) => import('signet-client').Version} */
@@ -16,7 +18,7 @@ export const nextVersion = (before = { permalink: hex(random(32)), number: 0, li
 
 /**
  * Another device may have the key. A messenger's history also has the versions that it read before it kept their keys.
- * @param {import('./device.js').Device} device @param {any} entry @returns {Promise<import('./message.js').Facts>}
+ * @param {ObjectParts} parts @param {any} entry @returns {Promise<import('./message.js').Facts>}
  */
 async function openVersion({ account, attachment, messenger, receiver }, entry) {
   const open = () => attempt(() => receiver.open(entry))
@@ -27,10 +29,10 @@ async function openVersion({ account, attachment, messenger, receiver }, entry) 
 
 /**
  * The message with the highest version that is from us or to us, checked and opened; or undefined.
- * @param {import('./device.js').Device} device @param {string} permalink @param {{ upTo?: number, index?: number }} how @returns {Promise<any>}
+ * @param {ObjectParts} parts @param {string} permalink @param {{ upTo?: number, index?: number }} how @returns {Promise<any>}
  */
-export async function findVersion(device, permalink, { upTo, index }) {
-  const { attachment, receiver, self } = device
+export async function findVersion(parts, permalink, { upTo, index }) {
+  const { attachment, receiver, self } = parts
   if (![upTo ?? 0, index ?? 0].every((each) => Number.isSafeInteger(each) && each >= 0))
     throw wrong('A version and an index must be non-negative integers')
   const request = { permalink: permalinkOf(permalink), up_to: upTo, index }
@@ -42,15 +44,15 @@ export async function findVersion(device, permalink, { upTo, index }) {
       continue
     }
     if (answer instanceof Error) throw answer
-    const facts = await openVersion(device, await receiver.check(base64(answer.bytes)))
+    const facts = await openVersion(parts, await receiver.check(base64(answer.bytes)))
     if (
       facts.version?.permalink !== permalink ||
-      facts.version.number > upTo ||
+      facts.version.number > (upTo ?? Infinity) ||
       !(facts.toMany || [facts.from, facts.to].includes(self.permalink))
     ) {
       throw new SignetError('untrue', 'The node returned a message that is not a version of this object')
     }
-    return new Message(device, {
+    return new Message(parts, {
       ...facts,
       position: 0,
       newest: { permalink, number: answer.newest, link: answer.newest_link }

@@ -1,6 +1,6 @@
 import { Answered } from './answered.js'
 import { makeBox, privateType } from './box.js'
-import { base64, hash, hex, join, unbase64, unhex } from './crypto.js'
+import { base64, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
@@ -67,6 +67,11 @@ export class Outbox {
   /** Messages that have no outcome yet. */
   get size () {
     return [...this.#messages.values()].filter(({ outcome, isQuiet }) => !outcome && !isQuiet).length
+  }
+
+  /** A waiting message. */
+  find (id) {
+    return this.#messages.get(id)
   }
 
   /** Whether the condition holds for a waiting message. */
@@ -171,6 +176,7 @@ export class Outbox {
 
   /** The next messages about which something is to be decided. */
   undecided (now) {
+    if (this.#messages.size === 0) return []
     const all = [...this.#messages.values()]
     const held = new Set(all.filter(({ notBefore }) => notBefore > now).map(({ to }) => to))
     return all.filter((each) => (each.isOpen || hasOldKeys(each, now)) && !held.has(each.to)).slice(0, batchMessagesMax)
@@ -230,7 +236,7 @@ export class Outbox {
   }
 
   #makeBody (message, clusterId, lane) {
-    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, repeats, forDevice } = message
+    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, repeats, forDevice, quiet, admit, charters } = message
     const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
     const bytes = unbase64(message.body)
@@ -238,24 +244,28 @@ export class Outbox {
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
     const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes })
     const object = group
-      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats })) }
-      : { type: privateType, contentType: forDevice ? restrictedType : membership, body: box }
+      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters })) }
+      : { type: privateType, contentType: forDevice ? restrictedType : membership ?? (quiet && 'quiet'), body: box }
     return makeBody({ object: merged(cargo, object), ...place })
   }
 
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
   next (cluster, bytesMax, now) {
-    if (this.#heldUntil > now) return null
+    if (this.#heldUntil > now || this.#messages.size === 0) return null
     this.#wentBack.clear()
     const tails = new Map()
     const held = new Set()
     const made = []
     let bytes = 1024
+    let hasGroupKey = false
     for (const message of this.#messages.values()) {
       if (held.has(message.to) || message.isOpen || message.notBefore > now || (message.sealed?.at === 0 && !message.outcome)) {
         held.add(message.to)  // later ones of the lane wait with it
         continue
       }
+      // A post must not be accepted in a batch in which the notes with its key are refused, as after a restore.
+      if (message.group && hasGroupKey) break
+      hasGroupKey ||= message.isGroupKey
       const lane = tails.get(message.to) ?? this.#lanes.get(message.to) ?? { n: 0, link: new Uint8Array(0) }
       const { body, link } = this.#makeBody(message, cluster, lane)
       // After a restore the cluster recognises an erased message by its link, so it must not get another number.
@@ -362,7 +372,7 @@ export class Outbox {
 
   /** Throws if the message could never be sent. */
   check (message) {
-    const lane = { n: Number.MAX_SAFE_INTEGER - 1, link: hash('message') }
+    const lane = { n: Number.MAX_SAFE_INTEGER - 1, link: new Uint8Array(32) }
     const isLarge = message.body.length > bodyBytesMax && this.#makeBody(message, new Uint8Array(16).fill(1), lane).body.length > bodyBytesMax
     if (isLarge || [message.type, message.contentType].some(isTooLong)) {
       throw new SignetError('too_large', `The message to ${message.to} is too large`)

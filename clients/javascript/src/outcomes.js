@@ -1,4 +1,4 @@
-import { SignetError } from './errors.js'
+import { errorFrom, plainError } from './values.js'
 
 /**
  * Reports the outcomes of messages to the application at least once.
@@ -7,39 +7,46 @@ import { SignetError } from './errors.js'
  * message needs no row if the application has no listener.
  */
 export class Outcomes {
-  #device
+  static uses = /** @type {const} */ (['attachment', 'client', 'closed', 'events', 'isClosing', 'options', 'state'])
+
+  #parts
   #lastNumber
   /** The rows that an earlier run has left. */
   #unreported
   /** A promise for each outcome whose asynchronous listeners are running. */
   #running = new Set()
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.#unreported = device.state.under('outcome/')
+  /** @param {import('./parts.js').Parts<typeof Outcomes.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.#unreported = parts.state.under('outcome/')
     this.#lastNumber = Number(this.#unreported.at(-1)?.[0] ?? 0)
   }
 
   /**
    * Call it right before the write that ends the message, and call the returned function once that write is durable.
    * @param {any} facts @param {boolean} isAwaited whether a promise of `send` also has the outcome
+   * @param {string} [queueId]
    */
-  keep(facts, isAwaited) {
-    const { state, events } = this.#device
+  keep(facts, isAwaited, queueId) {
+    const { state, events, options } = this.#parts
     const { error } = facts
     const name = error || events.has('outcome') ? String(++this.#lastNumber).padStart(15, '0') : undefined
-    if (name) state.set({ [`outcome/${name}`]: { ...facts, error: error && { ...error, message: error.message } } })
-    return () => this.#report(name, facts, isAwaited)
+    if (name) state.set({ [`outcome/${name}`]: { ...facts, error: error && plainError(error) } })
+    const tellTab = queueId ? options.onOutcome?.(queueId, facts) : undefined
+    return () => {
+      tellTab?.()
+      this.#report(name, facts, isAwaited)
+    }
   }
 
   /** Reports the outcomes that an earlier run has stored, but may not have reported. */
   async resume() {
     if (this.#unreported.length === 0) return
-    await this.#device.attachment.pause(0) // the application adds its listeners
+    await this.#parts.attachment.pause(0) // the application adds its listeners
     for (const [name, facts] of this.#unreported.splice(0)) {
-      if (this.#device.closed) return
-      if (facts.error) facts.error = Object.assign(new SignetError(facts.error.code, ''), facts.error)
+      if (this.#parts.closed) return
+      if (facts.error) facts.error = errorFrom(facts.error)
       this.#report(name, facts, false)
     }
   }
@@ -51,14 +58,14 @@ export class Outcomes {
 
   /** @param {string | undefined} name of its row @param {any} facts @param {boolean} isAwaited */
   #report(name, facts, isAwaited) {
-    const { events, client } = this.#device
+    const { events, client } = this.#parts
     if (!facts.error) Object.defineProperty(facts, 'takeBack', { value: () => client.takeBack(facts) })
     else if (!isAwaited && !events.has('outcome')) events.report(facts.error)
-    const wasClosing = this.#device.isClosing
+    const wasClosing = this.#parts.isClosing
     const { hasThrown, results } = events.emit('outcome', facts)
     const finish = () => hasThrown || this.#remove(name)
     // A listener that has called close() may be waiting for it, so close() must not wait for the listener.
-    const hasCalledClose = !wasClosing && this.#device.isClosing
+    const hasCalledClose = !wasClosing && this.#parts.isClosing
     if (hasCalledClose || !results.some((result) => typeof result?.then === 'function')) return finish()
     const running = Promise.all(results)
       .then(finish, (problem) => console.error('signet: the listener of outcome threw', problem))
@@ -68,6 +75,6 @@ export class Outcomes {
 
   /** @param {string | undefined} name */
   #remove(name) {
-    if (name) this.#device.state.set({ [`outcome/${name}`]: null })
+    if (name) this.#parts.state.set({ [`outcome/${name}`]: null })
   }
 }

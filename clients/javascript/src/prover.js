@@ -1,6 +1,13 @@
 import { SignetError } from './errors.js'
 import { checkSeal, isSealOf, makeSealRequest, readSealAnswer } from './seals.js'
 
+/**
+ * @typedef {import('./state.js').State} State
+ * @typedef {import('./outbox.js').Outbox} Outbox
+ * @typedef {import('./connection.js').Connection} Connection
+ * @typedef {import('./message.js').Outgoing} Outgoing
+ */
+
 /** So often a node may say that there is no proof yet: some minutes. */
 const asksMax = 6
 
@@ -14,13 +21,19 @@ export class Prover {
   #nodeKeys
   #report
   #flush
+  /** @type {Connection | null} */
   #connection = null
+  /** @type {ReturnType<typeof readSealAnswer> | null} */
   #answer = null
   #isAsking = false
   #isHalted = false
-  #timer = null
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #timer
 
-  /** nodeKeys: those that the application names. report(error) tells of a lie; flush() sends what leaves again. */
+  /**
+   * nodeKeys: those that the application names. report(error) tells of a lie; flush() sends what leaves again.
+   * @param {State} state @param {Outbox} outbox @param {{ nodeKeys: string[], report: (error: Error) => void, flush: () => void }} fields
+   */
   constructor(state, outbox, { nodeKeys, report, flush }) {
     this.#state = state
     this.#outbox = outbox
@@ -34,12 +47,12 @@ export class Prover {
     clearTimeout(this.#timer)
   }
 
-  /** What comes on the topic `seal`, right before the PUBACK of a request. */
+  /** What comes on the topic `seal`, right before the PUBACK of a request. @param {Uint8Array} payload */
   take(payload) {
     this.#answer = readSealAnswer(payload)
   }
 
-  /** Asks on this connection whenever it is time, one request after the other. */
+  /** Asks on this connection whenever it is time, one request after the other. @param {Connection | null} connection */
   async ask(connection) {
     this.#connection = connection
     clearTimeout(this.#timer)
@@ -57,13 +70,14 @@ export class Prover {
       this.#answer = null
       await connection.publish('seal', makeSealRequest(message))
       await this.#judge(connection, message, this.#answer)
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (!connection.isOver && !this.#isHalted) this.#report(error)
     }
     this.#isAsking = false
     this.ask(this.#connection)
   }
 
+  /** @param {Connection} connection @param {Outgoing} message @param {any} answer */
   async #judge(connection, message, answer) {
     if (answer?.seal) {
       if (this.#holds(connection, message, answer.seal))
@@ -87,12 +101,13 @@ export class Prover {
     this.#flush()
   }
 
+  /** @param {Connection} connection @param {Outgoing} message @param {any} seal */
   #holds(connection, message, seal) {
     try {
       if (!isSealOf(seal, message, connection.cluster)) throw new SignetError('untrue', 'it is of something else')
       checkSeal(seal, [...this.#nodeKeys, ...Object.values(this.#state.get('trust').nodes)])
       return true
-    } catch (cause) {
+    } catch (/** @type {any} */ cause) {
       if (cause.code === 'not_authorized') return false // by another node of the cluster, maybe: no proof for us, and no lie
       throw new SignetError('untrue', `The node answers with an invalid seal (${cause.what ?? cause.message})`, {
         cause

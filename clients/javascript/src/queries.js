@@ -39,7 +39,7 @@ export async function runQuery(attachment, bot, name, { text = '', actor }) {
     const answer = await connection.askUntil(until, 'query', request).catch((error) => error)
     if (!(answer instanceof SignetError)) return replyOf(answer, name)
     if (answer.code === 'not_found')
-      throw new SignetError('not_found', `Cannot run the query: ${answer['answer'].detail}`, {
+      throw new SignetError('not_found', `Cannot run the query: ${Reflect.get(answer, 'answer').detail}`, {
         advice: 'Check the names of the bot, the query and the actor.'
       })
     if (!interruptions.includes(answer.code) || performance.now() > until) throw answer

@@ -1,7 +1,9 @@
-import { readReader, readsBoxes, readsNotes } from './box.js'
+import { readReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
 import { base64, unbase64, unhex } from './crypto.js'
 import { SignetError } from './errors.js'
 import { dayMs, inTurn, isHexId } from './values.js'
+
+/** @typedef {import('./connection.js').Connection} Connection */
 
 /** Of people, and of lanes, in one request. */
 const askedMax = 100
@@ -11,7 +13,9 @@ const announcementWaitMs = 5000
 
 /** With which keys people read (docs/protocol.md, 16.1). What was seen once counts, whatever a node says later. */
 export class Readers {
-  #device
+  static uses = /** @type {const} */ (['clock', 'directory', 'report', 'restore', 'self', 'state'])
+
+  #parts
   #inTurn = inTurn()
   /** Whether the cluster keeps reader records, and where our inbox ends: as of the last refresh. */
   isOffered = false
@@ -29,14 +33,14 @@ export class Readers {
   /** @type {Map<string, { versions: number, until: number }>} */
   #announcementWaits = new Map()
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('./parts.js').Parts<typeof Readers.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {string} who */
   of(who) {
-    const { devices, paper, retired, equals, versions } = this.#device.directory.known(who)
+    const { devices, paper, retired, equals, versions } = this.#parts.directory.known(who)
     const {
       records = {},
       wasPrivate = false,
@@ -45,8 +49,8 @@ export class Readers {
       shown = {},
       at = 0,
       version = 0
-    } = this.#device.state.peek(`readers/${who}`) ?? {}
-    const all = devices.filter((device) => device !== paper || records[device])
+    } = this.#parts.state.peek(`readers/${who}`) ?? {}
+    const all = devices.filter((device) => (device !== paper || records[device]) && !this.isExpired(records[device]))
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
     const wantsClear = all.length > 0 && all.every((device) => records[device]?.reads === 0)
     return {
@@ -62,16 +66,43 @@ export class Readers {
       keys: able.map((device) => records[device].key),
       isPrivate: !wantsClear && (wasPrivate || Boolean(equals) || (able.length > 0 && able.length === all.length)),
       readsNotes: able.some((device) => records[device].reads & readsNotes),
+      readsCharters: able.some((device) => device !== paper && records[device].reads & readsCharters),
       // A node may have kept a change from us.
       isFresh: version === versions && Math.abs(Date.now() - at) < dayMs
     }
+  }
+
+  /**
+   * When an unused invitation expires. A restore may have lost the announcement of the device that has used it, so the time starts again.
+   * @param {import('./box.js').Reader} [record]
+   */
+  expiryOf(record) {
+    const minutes = (record?.reads ?? 0) >>> readsFlagBits
+    return record && minutes > 0
+      ? Math.max(record.time, this.#parts.state.peek('restoredMs') ?? 0) + minutes * 60000
+      : undefined
+  }
+
+  /** @param {import('./box.js').Reader} [record] */
+  isExpired(record) {
+    const expiry = this.expiryOf(record)
+    return expiry !== undefined && expiry <= this.#parts.clock.reached
+  }
+
+  /** Whether a device of this person supports groups, but not their admins. @param {string} who */
+  hasOlderMessenger(who) {
+    const { state, directory } = this.#parts
+    const { records = {}, isAbsent } = state.peek(`readers/${who}`) ?? {}
+    const isOlder = (/** @type {string} */ device) =>
+      (records[device]?.reads & (readsNotes | readsCharters)) === readsNotes
+    return !isAbsent && Object.keys(records).some((device) => isOlder(device) && device !== directory.known(who).paper)
   }
 
   /** Whether all devices of this person may have deleted their announced keys. @param {string} who */
   hasOnlyStaleKeys(who) {
     if (!this.#staleBefore) return false
     const { able, records } = this.of(who)
-    const devices = able.filter((device) => device !== this.#device.directory.known(who).paper)
+    const devices = able.filter((device) => device !== this.#parts.directory.known(who).paper)
     return devices.length > 0 && devices.every((device) => records[device].time < this.#staleBefore)
   }
 
@@ -85,24 +116,24 @@ export class Readers {
     if (!this.isOffered || versions < 2 || isBot || isAbsent || Object.values(records).some(Boolean)) return false
     if (this.#announcementWaits.get(who)?.versions !== versions)
       this.#announcementWaits.set(who, { versions, until: performance.now() + announcementWaitMs })
-    return performance.now() < this.#announcementWaits.get(who).until
+    return performance.now() < (this.#announcementWaits.get(who)?.until ?? 0)
   }
 
   /** A restored cluster uses log indexes again. Asked for the changes since an index beyond its log, a node names everybody. */
   distrustIndex() {
-    this.#device.state.set({ since: Number.MAX_SAFE_INTEGER })
+    this.#parts.state.set({ since: Number.MAX_SAFE_INTEGER })
   }
 
   /** The next refresh asks about this person, whatever changes the node lists. @param {string} who */
   distrust(who) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const known = state.get(`readers/${who}`)
     if (known) state.set({ [`readers/${who}`]: { ...known, at: 0 } })
   }
 
   /**
    * Brings what is known of these people up to date: one round trip, if nothing has changed. Returns where the node's lanes end.
-   * @param {import('./connection.js').Connection} connection @param {string[]} people @param {string[]} lanes
+   * @param {Connection} connection @param {string[]} people @param {string[]} lanes
    * @returns {Promise<Map<string, { n: number, link: string }>>}
    */
   refresh(connection, people, lanes = []) {
@@ -113,11 +144,11 @@ export class Readers {
       try {
         do {
           const asked = {
-            since: this.#device.state.get('since') ?? 0,
+            since: this.#parts.state.get('since') ?? 0,
             people: stale(),
             lanes: lanes.slice(tails.size, tails.size + askedMax)
           }
-          const before = asked.people.map((who) => this.#device.directory.known(who).versions)
+          const before = asked.people.map((who) => this.#parts.directory.known(who).versions)
           const answer = await connection.ask('readers', asked).catch((error) => {
             if (error.code !== 'too_large' || !unasked.delete(asked.people[0])) throw error
           })
@@ -125,7 +156,7 @@ export class Readers {
           if (answer) this.#take(connection, { ...asked, before }, answer, unasked, tails)
         } while (tails.size < lanes.length || stale().length > 0)
         this.isOffered = true
-      } catch (cause) {
+      } catch (/** @type {any} */ cause) {
         if (cause.code === 'wrong_format') this.isOffered = false
         else
           throw connection.drop(
@@ -140,8 +171,9 @@ export class Readers {
     })
   }
 
+  /** @param {Connection} connection @param {string[]} asked @param {any} fields */
   async #completeChains(connection, asked, { people = [] }) {
-    const { directory } = this.#device
+    const { directory } = this.#parts
     for (const [i, person] of people.entries()) {
       if (!(person.versions.length > 0 && person.versions.length < directory.known(asked[i]).versions)) continue
       const chain = await directory.complete(connection, asked[i], person.versions.map(unbase64))
@@ -149,9 +181,10 @@ export class Readers {
     }
   }
 
+  /** @param {Connection} connection @param {any} asked @param {any} answer @param {Set<string>} unasked @param {Map<string, { n: number, link: string }>} tails */
   #take(connection, asked, answer, unasked, tails) {
     const { index, people = [], lanes, inbox_end: end, restored_ms: restoredMs = 0 } = answer
-    const { state, clock, directory } = this.#device
+    const { state, clock, directory } = this.#parts
     if (![index, end, restoredMs].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
       throw new Error('something is missing')
     Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
@@ -166,13 +199,13 @@ export class Readers {
     }
     if (changed.length > 0) state.set({ since: index })
     if (isRestored) state.set({ restoredMs })
-    people.forEach((person, i) => {
+    people.forEach((/** @type {any} */ person, /** @type {number} */ i) => {
       if (directory.isOvertaken(asked.people[i], person.versions, asked.before[i])) return
       unasked.delete(asked.people[i])
       if (person.versions.length > 0) this.#learn(connection.cluster, asked.people[i], person)
       else this.#noteAbsence(asked.people[i])
     })
-    asked.lanes.forEach((to, i) => {
+    asked.lanes.forEach((/** @type {string} */ to, /** @type {number} */ i) => {
       const { n, link } = lanes[i]
       if (!(Number.isSafeInteger(n) && n >= 0 && isHexId(link))) throw new Error('no end of a lane')
       tails.set(to, { n, link: n === 0 ? '' : link })
@@ -180,23 +213,27 @@ export class Readers {
   }
 
   #noteAbsence(/** @type {string} */ who) {
-    const { state, directory } = this.#device
+    const { state, directory } = this.#parts
     const known = state.get(`readers/${who}`) ?? (directory.known(who).versions > 0 && { records: {} })
     if (known && !known.isAbsent) state.set({ [`readers/${who}`]: { ...known, isAbsent: true, at: 0 } })
   }
 
+  /** @param {Uint8Array} cluster @param {string} who @param {any} person */
   #learn(cluster, who, person) {
-    const { state, directory, self, recoveryReader } = this.#device
+    const { state, directory, self, restore } = this.#parts
     try {
       directory.learn(unhex(who), person.versions.map(unbase64))
-    } catch (error) {
-      return this.#device.report(error) // one bad identity holds up nobody else
+    } catch (/** @type {any} */ error) {
+      return this.#parts.report(error) // one bad identity holds up nobody else
     }
     const { devices, versions: version } = directory.known(who)
     const before = state.get(`readers/${who}`) ?? { records: {} }
-    const came = person.records.map((raw) => readReader(unbase64(raw), cluster, who)).filter(Boolean)
-    if (who === self.permalink) recoveryReader.keep(cluster, person.records)
-    const newest = (device) =>
+    /** @type {(import('./box.js').Reader & { device: string })[]} */
+    const came = person.records
+      .map((/** @type {string} */ raw) => readReader(unbase64(raw), cluster, who))
+      .filter(Boolean)
+    if (who === self.permalink) restore.keepOwnRecords(cluster, person.records)
+    const newest = (/** @type {string} */ device) =>
       came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ??
       before.records[device]
     const known = {

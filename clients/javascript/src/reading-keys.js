@@ -1,4 +1,4 @@
-import { makeReader, readsBoxes, readsNotes } from './box.js'
+import { makeReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
 import { earliest, hasPassed } from './clock.js'
 import { base64, hex, readingPair, unhex } from './crypto.js'
 import { dayMs, inTurn } from './values.js'
@@ -15,19 +15,22 @@ export const graceMs = 7 * dayMs
  * `since` is when the key was first seen in its present state, in use or ended, by both clocks.
  */
 export class ReadingKeys {
-  #device
+  static uses = /** @type {const} */ (['clock', 'options', 'readers', 'self', 'state'])
+
+  #parts
   #inTurn = inTurn()
   /** @type {ReadingPair[]} */
-  pairs
+  pairs = []
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('./parts.js').Parts<typeof ReadingKeys.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
     this.#load()
   }
 
+  /** @returns {any[]} */
   get #all() {
-    return this.#device.state.get('reading') ?? []
+    return this.#parts.state.get('reading') ?? []
   }
 
   #load() {
@@ -36,13 +39,13 @@ export class ReadingKeys {
 
   /** The names of the newest deleted keys: the first 4 bytes of each public key. @returns {string[]} */
   get deleted() {
-    return this.#device.state.get('deletedKeys') ?? []
+    return this.#parts.state.get('deletedKeys') ?? []
   }
 
   /** What this app can read. */
   get reads() {
-    const { privacy, messenger } = this.#device.options
-    return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes : 0)
+    const { privacy, messenger } = this.#parts.options
+    return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes | readsCharters : 0)
   }
 
   /** Those that a new device may have: never one that somebody still seals to. */
@@ -54,17 +57,17 @@ export class ReadingKeys {
   /**
    * @param {import('./connection.js').Connection} connection @param {import('./self.js').Pair} signer @param {ReadingPair} pair
    */
-  async publish(connection, signer, pair, step = 1, time = Date.now()) {
-    const reader = { step, time, reads: this.reads, key: hex(pair.publicKey) }
+  async publish(connection, signer, pair, step = 1, time = Date.now(), lifetimeMinutes = 0) {
+    const reader = { step, time, reads: this.reads + lifetimeMinutes * 2 ** readsFlagBits, key: hex(pair.publicKey) }
     await connection.ask('readers', {
-      publish: base64(makeReader(signer, connection.cluster, this.#device.self.permalink, reader))
+      publish: base64(makeReader(signer, connection.cluster, this.#parts.self.permalink, reader))
     })
   }
 
   /** Makes the node show a key that we have and that is young. @param {import('./connection.js').Connection} connection */
   announce(connection, { isRenewed = false } = {}) {
     return this.#inTurn(async () => {
-      const { state, readers, self, clock } = this.#device
+      const { state, readers, self, clock } = this.#parts
       // A restored cluster does not list a lost announcement as a change.
       readers.distrust(self.permalink)
       await readers.refresh(connection, [self.permalink])
@@ -76,8 +79,9 @@ export class ReadingKeys {
       let newest = this.#all.at(-1)
       // A record that this store does not know was made after its backup.
       const isOurs =
-        newest?.step > (standing?.step ?? 0) || (newest && standing?.key === hex(this.pairs.at(-1).publicKey))
-      const isOld = Date.now() - newest?.made > lifeMs || clock.times?.cluster - newest?.since?.cluster > lifeMs
+        newest?.step > (standing?.step ?? 0) ||
+        (newest && standing?.key === hex(this.pairs[this.pairs.length - 1].publicKey))
+      const isOld = Date.now() - newest?.made > lifeMs || (clock.times?.cluster ?? 0) - newest?.since?.cluster > lifeMs
       if (isRenewed || !isOurs || newest.ended || newest.reads !== this.reads || isOld) {
         newest = {
           secret: hex(readingPair().secret),
@@ -95,7 +99,7 @@ export class ReadingKeys {
         await state.save({ reading: [...this.#all.slice(0, -1), newest] })
       }
       if (shown[self.key] !== newest.step)
-        await this.publish(connection, self.pair, this.pairs.at(-1), newest.step, newest.made)
+        await this.publish(connection, self.pair, this.pairs[this.pairs.length - 1], newest.step, newest.made)
       const older = this.#all
         .slice(0, -1)
         .map((key) => (key.ended ? key : { ...key, ended: Date.now(), since: undefined }))
@@ -118,7 +122,7 @@ export class ReadingKeys {
     const names = this.pairs
       .filter((_, i) => !kept.includes(all[i]))
       .map(({ publicKey }) => hex(publicKey.subarray(0, 4)))
-    this.#device.state.shred({ reading: kept, deletedKeys: [...this.deleted, ...names].slice(-deletedMax) })
+    this.#parts.state.shred({ reading: kept, deletedKeys: [...this.deleted, ...names].slice(-deletedMax) })
     this.#load()
   }
 }

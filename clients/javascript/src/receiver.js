@@ -8,44 +8,51 @@ import { Message, factsOf, fromStored, toStored } from './message.js'
 import { attempt, isGroupId, readLine, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
-/** So long the client waits for a handler that has called it, and for one that has not. */
-const [callerMsMax, handlerMsMax] = [250, 10000]
 /** A message fails for these now, and maybe not on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
 const keyRequestedAdvice =
   'The client has asked for the key, and delivers the message if it gets it. If the message stays in me.missing, ask the author to send it again.'
 
 /** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
-function postIn({ toMany, type, bytes }) {
+export function postIn({ toMany, type, bytes }) {
   const said = toMany && type === 'Said' && attempt(() => JSON.parse(textOf(bytes)))
   return isGroupId(said?.room) ? said : undefined
 }
 
 /** Takes checked entries of the inbox to the application: opens them, keeps notes from it, and tries its handler until that is done. */
 export class Receiver {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'client',
+    'clock',
+    'closed',
+    'directory',
+    'events',
+    'groupNotes',
+    'heldFiles',
+    'isClosing',
+    'keyRequests',
+    'keys',
+    'messenger',
+    'missing',
+    'objectKeys',
+    'options',
+    'posts',
+    'removals',
+    'report',
+    'restore',
+    'self',
+    'state'
+  ])
+
+  #parts
   #wake = () => {}
-  /** Since when the application has the present message; undefined: it has none. @type {number | undefined} */
-  #heldSince
-  #hasCalled = false
+  /** Whether the application has a message that it has not finished with. */
+  isHolding = false
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-  }
-
-  /** The application has called a method that waits for the inbox. If its handler is running, the call may have come from there. */
-  noteCall() {
-    this.#hasCalled = true
-  }
-
-  get isHolding() {
-    return this.#heldSince !== undefined
-  }
-
-  /** Whether the handler may be waiting for the client, so that the client must not wait for the inbox. */
-  get mayBeWaiting() {
-    return performance.now() - this.#heldSince > (this.#hasCalled ? callerMsMax : handlerMsMax)
+  /** @param {import('./parts.js').Parts<typeof Receiver.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** There is a listener now, or the client ends. */
@@ -55,7 +62,7 @@ export class Receiver {
 
   /** Throws `unreadable`. @param {any} entry @param {Uint8Array} [box] @param {Uint8Array} [ofGroup] @returns {import('./message.js').Facts} */
   open(entry, box = entry.object.type === privateType ? entry.object.body : undefined, ofGroup = undefined) {
-    const { directory, keys, objectKeys } = this.#device
+    const { directory, keys, objectKeys } = this.#parts
     const facts = factsOf(entry)
     facts.fromRemovedDevice = !directory.known(facts.from).devices.includes(facts.device)
     if (!box) return facts
@@ -72,14 +79,14 @@ export class Receiver {
    * @param {import('./message.js').Facts} facts @param {string} reason @param {string} what
    */
   refuse(facts, reason, what) {
-    const { missing, self, state, keyRequests } = this.#device
+    const { missing, self, state, keyRequests } = this.#parts
     const { from, position, index, link, group } = facts
     const { old = 0, read = old } = self.stored.joined ?? {}
     if (position > old) {
       missing.add(facts, reason)
       const isRequested = reason === 'not_for_this_device' && (group || keyRequests.isWaiting(link))
       const advice = isRequested ? keyRequestedAdvice : undefined
-      this.#device.report(
+      this.#parts.report(
         new SignetError('unreadable', `${what} (${reason})`, { reason, from, position, index, link, group, advice })
       )
     } else if (position > read || state.get('isHandedOver')) {
@@ -92,39 +99,33 @@ export class Receiver {
     const raw = attempt(() => unbase64(signed))
     if (!raw) throw wrong('A signed message must be a base64url string')
     const [entry] = readDelivery(raw)
-    const connection = await this.#device.attachment.attached()
+    const connection = await this.#parts.attachment.attached()
     if (
       entry.isReference ||
       !equal(entry.clusterId, connection.cluster) ||
-      !(await this.#device.directory.isSignKey(connection, entry.author, entry.signingKey))
+      !(await this.#parts.directory.isSignKey(connection, entry.author, entry.signingKey))
     ) {
       throw new SignetError('bad_signature', 'Its author has not signed this message for this cluster')
     }
     return entry
   }
 
-  /** The inbox is being read again, and still has this entry, which was handled before. @param {any} entry */
-  noteKnown(entry) {
-    const said = postIn(factsOf(entry))
-    if (said) this.#device.messenger?.posts.noteKnown(said.room)
-  }
-
   /** Rejects only if the entry is worth another try. Anybody can send one, so its content must never block the inbox. @param {any} entry */
   async take(entry) {
-    const { connection } = this.#device.attachment
+    const { connection } = this.#parts.attachment
     try {
       await this.#take(entry)
-    } catch (error) {
-      if (!connection || connection.isOver || this.#device.isClosing || temporary.includes(error.code)) throw error
+    } catch (/** @type {any} */ error) {
+      if (!connection || connection.isOver || this.#parts.isClosing || temporary.includes(error.code)) throw error
       this.refuse(factsOf(entry), 'malformed', `A message cannot be processed: ${error.what ?? error.message}`)
     }
   }
 
   /** @param {any} entry */
   async #take(entry) {
-    const { messenger, removals, self, keyRequests, heldFiles } = this.#device
+    const { messenger, removals, self, keyRequests, heldFiles, restore, groupNotes } = this.#parts
     if (messenger && entry.position <= self.stored.joined?.handed) return
-    messenger?.history.restores.noteDelivery()
+    restore.noteDelivery()
     const outside = factsOf(entry)
     if (entry.isAuthorForked) return this.refuse(outside, forkedIdentity, 'The author of a message cannot be verified')
     const standing = removals.standingOf(outside)
@@ -133,11 +134,11 @@ export class Receiver {
     let facts
     try {
       facts = this.open(entry)
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') return
       if (error.reason === 'not_for_this_device') keyRequests.ask(outside, entry.previous)
       if (entry.object.file.length > 0 && keyRequests.isWaiting(outside.link)) await heldFiles.holdLocked(outside)
-      if (await messenger?.groups.takeMembership(outside.contentType, outside, standing)) return
+      if (await groupNotes?.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
     await this.#dispatch(facts, standing)
@@ -145,10 +146,10 @@ export class Receiver {
 
   /** @param {import('./message.js').Facts} facts of an opened message @param {import('./cutoff.js').Standing} standing */
   async #dispatch(facts, standing) {
-    const { messenger, keyRequests } = this.#device
+    const { messenger, keyRequests, posts } = this.#parts
     const said = postIn(facts)
     const note = facts.private && facts.type === noteType ? readLine(facts.bytes) : undefined
-    if (said) await messenger?.posts.take(said, facts)
+    if (said) await posts?.take(said, facts)
     else if (note?.fields.what === 'locked') await keyRequests.answer(note.fields, note.bytes, facts)
     else if (note?.fields.what === 'unlock')
       await this.#takeUnlocked(await keyRequests.unlock(note.fields, note.bytes, facts))
@@ -158,7 +159,7 @@ export class Receiver {
 
   /** @param {import('./message.js').Facts} [facts] of a message that was missing until its author sent the key */
   async #takeUnlocked(facts) {
-    const { keyRequests, missing, removals, heldFiles } = this.#device
+    const { keyRequests, missing, removals, heldFiles } = this.#parts
     if (!facts) return
     const standing = removals.standingOf(facts)
     if (standing === 'after') return
@@ -170,8 +171,8 @@ export class Receiver {
 
   /** Resolves when all listeners are done with it, or it is set aside; rejects when the client ends before. @param {import('./message.js').Facts} facts */
   async hand(facts) {
-    const { events, state, attachment, options } = this.#device
-    const message = new Message(this.#device, facts)
+    const { events, state, attachment, options } = this.#parts
+    const message = new Message(this.#parts, facts)
     let isGivenUp = false
     const setAside = () => {
       isGivenUp = true
@@ -181,10 +182,9 @@ export class Receiver {
       new Promise((resolve) => {
         this.#wake = () => resolve(null)
       })
-    this.#heldSince = performance.now()
-    this.#hasCalled = false
+    this.isHolding = true
     for (let attempts = 0; ; ) {
-      if (this.#device.isClosing)
+      if (this.#parts.isClosing)
         throw new SignetError('closed', 'The message was not handled, and will be delivered again')
       if (!events.has('message')) {
         await woken()
@@ -192,8 +192,8 @@ export class Receiver {
       }
       try {
         for (const listener of events.listeners.message) await listener(message)
-        if (!this.#device.closed) break
-      } catch (cause) {
+        if (!this.#parts.closed) break
+      } catch (/** @type {any} */ cause) {
         isGivenUp ||= ++attempts >= options.attempts
         const what = `The message handler threw: ${cause?.message ?? cause}`
         events.report(
@@ -213,24 +213,24 @@ export class Receiver {
         break
       }
     }
-    this.#heldSince = undefined
+    this.isHolding = false
   }
 
   /** A disappearing message also disappears from those that were set aside. */
   dropExpired() {
-    const { state, clock } = this.#device
+    const { state, clock } = this.#parts
     for (const [link, { expires }] of state.under('aside/'))
       if (expires <= clock.reached) state.shred({ [`aside/${link}`]: null })
   }
 
   /** @returns {{ message: any, done: () => Promise<void> }[]} */
   get setAside() {
-    const { state } = this.#device
+    const { state } = this.#parts
     return state
       .under('aside/')
       .sort(([, a], [, b]) => a.position - b.position)
       .map(([link, stored]) => ({
-        message: new Message(this.#device, fromStored(stored)),
+        message: new Message(this.#parts, fromStored(stored)),
         done: () => state.save({ [`aside/${link}`]: null })
       }))
   }

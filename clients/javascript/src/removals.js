@@ -25,11 +25,13 @@ async function lanesOf(connection, device) {
 
 /** Writes the cutoff when this identity removes a device, and applies the cutoffs of others to their messages. */
 export class Removals {
-  #device
+  static uses = /** @type {const} */ (['account', 'directory', 'readers', 'rosters', 'self'])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('./parts.js').Parts<typeof Removals.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /**
@@ -37,7 +39,7 @@ export class Removals {
    * @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how
    */
   async describe(connection, removed, { links, bytesMax }) {
-    const { account, directory, messenger, readers, self } = this.#device
+    const { account, directory, readers, self, rosters } = this.#parts
     const first = await lanesOf(connection, removed)
     if (!first) return undefined
     await readers.refresh(
@@ -45,8 +47,8 @@ export class Removals {
       first.lanes.map(({ to }) => to)
     )
     // Asked again, since whatever the device sends from now on is refused by its recipients.
-    const { lanes, complete } = await lanesOf(connection, removed)
-    const open = [self.permalink, ...(messenger?.groups.rosters.bots ?? [])]
+    const { lanes, complete } = (await lanesOf(connection, removed)) ?? first
+    const open = [self.permalink, ...(rosters?.bots ?? [])]
     const others = lanes.filter(({ to }) => !open.includes(to))
     const devicesOf = (/** @type {string} */ who) => {
       const { devices, paper } = directory.known(who)
@@ -65,7 +67,7 @@ export class Removals {
 
   /** @param {import('./message.js').Facts} facts @returns {import('./cutoff.js').Standing} */
   standingOf(facts) {
-    const { directory, self } = this.#device
+    const { directory, self } = this.#parts
     if (directory.known(facts.from).devices.includes(facts.device)) return 'current'
     const cutoff = cutoffOf(directory.versions(facts.from), facts.device)
     if (!cutoff) return 'unknown'

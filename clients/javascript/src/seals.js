@@ -5,11 +5,15 @@ import { SignetError } from './errors.js'
 
 const text = new TextDecoder()
 const utf8 = new TextEncoder()
+/** @type {(code: string, what: string) => never} */
 const refuse = (code, what) => {
   throw new SignetError(code, what)
 }
 
-/** Which messages of a batch were accepted: number of ranges u16 ‖ ranges × { first u16 ‖ count u16 }. */
+/**
+ * Which messages of a batch were accepted: number of ranges u16 ‖ ranges × { first u16 ‖ count u16 }.
+ * @param {Uint8Array} accepted @param {number} leaf
+ */
 function isAccepted(accepted, leaf) {
   const at = new DataView(accepted.buffer, accepted.byteOffset, accepted.length)
   const count = accepted.length >= 2 ? at.getUint16(0) : -1
@@ -19,10 +23,14 @@ function isAccepted(accepted, leaf) {
   )
 }
 
-/** The root that leaf `at` of `size` gives with the hashes beside its way. */
+/**
+ * The root that leaf `at` of `size` gives with the hashes beside its way.
+ * @param {number} at @param {number} size @param {Uint8Array} leaf @param {Uint8Array[]} path
+ */
 function logRoot(at, size, leaf, path) {
   const rest = [...path]
   const take = () => rest.shift() ?? refuse('malformed', 'A path of a seal is too short')
+  /** @type {(lo: number, hi: number) => Uint8Array} */
   const climb = (lo, hi) => {
     if (hi - lo === 1) return leaf
     let k = 1
@@ -35,7 +43,10 @@ function logRoot(at, size, leaf, path) {
   return rest.length === 0 ? root : refuse('malformed', 'A path of a seal is too long')
 }
 
-/** Throws unless one of these keys, of nodes or for sealing, stands behind the tree head. */
+/**
+ * Throws unless one of these keys, of nodes or for sealing, stands behind the tree head.
+ * @param {any} fields @param {string[]} trusted
+ */
 function checkHead({ head, sealing_key: claim }, trusted) {
   const [cluster, key] = [unhex(head.cluster), unhex(head.key)]
   if (
@@ -63,7 +74,7 @@ function checkHead({ head, sealing_key: claim }, trusted) {
   }
 }
 
-/** Checks a seal as section 14.1 says. trusted: public keys in hex. */
+/** Checks a seal as section 14.1 says. trusted: public keys in hex. @param {any} seal @param {string[]} trusted */
 export function checkSeal(seal, trusted) {
   const { batch, log, head } = seal
   const root = rebuildRoot(batch.leaf_count, new Map([[batch.leaf, unhex(seal.message)]]), batch.path.map(unhex))
@@ -81,12 +92,16 @@ export function checkSeal(seal, trusted) {
 }
 
 /** Is this the seal of what was asked for? */
-export const isSealOf = (seal, { link, index }, cluster) =>
-  seal.message === link && seal.log.index === index && seal.head.cluster === hex(cluster)
+export const isSealOf = (
+  /** @type {any} */ seal,
+  /** @type {import('signet-client').Place} */ { link, index },
+  /** @type {Uint8Array} */ cluster
+) => seal.message === link && seal.log.index === index && seal.head.cluster === hex(cluster)
 
-export const makeSealRequest = ({ link, index }) => utf8.encode(JSON.stringify({ index, message: link }))
+export const makeSealRequest = (/** @type {import('signet-client').Place} */ { link, index }) =>
+  utf8.encode(JSON.stringify({ index, message: link }))
 
-/** What comes on the topic `seal`: {seal} or {error, retryAfterMs}. */
+/** What comes on the topic `seal`: {seal} or {error, retryAfterMs}. @param {Uint8Array} payload */
 export function readSealAnswer(payload) {
   try {
     const answer = JSON.parse(text.decode(payload))

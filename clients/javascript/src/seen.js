@@ -1,12 +1,20 @@
 import { hex } from './crypto.js'
 
+/**
+ * @typedef {import('./state.js').State} State
+ * @typedef {import('./message.js').InboxEntry} InboxEntry
+ */
+
 /** Of each lane the last 256 links are kept, in rows of 16, so that a message rewrites little. */
 const rowLinks = 16
 const rowsKept = 16
 const marksKept = 16
-const fingerprintOf = (link) => link.slice(0, 16)
+const fingerprintOf = (/** @type {string} */ link) => link.slice(0, 16)
 
-/** Adds a mark to those of dropped links, and removes the ones that it covers. Each restore can leave one more, for a while. */
+/**
+ * Adds a mark to those of dropped links, and removes the ones that it covers. Each restore can leave one more, for a while.
+ * @param {{ n: number, time: number }[]} marks @param {{ n: number, time: number }} fields
+ */
 function withMark(marks, { n, time }) {
   if (marks.some((each) => each.n >= n && each.time >= time)) return marks
   return [...marks.filter((each) => each.n > n || each.time > time), { n, time }].slice(-marksKept)
@@ -22,11 +30,15 @@ function withMark(marks, { n, time }) {
 export class Seen {
   #state
 
+  /** @param {State} state */
   constructor(state) {
     this.#state = state
   }
 
-  /** Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message. */
+  /**
+   * Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message.
+   * @param {string} lane
+   */
   #summary(lane) {
     const stored = this.#state.peek(`seen/${lane}`)
     if (stored) return stored
@@ -35,11 +47,12 @@ export class Seen {
     return { count: 0, highest: n, dropped: n > 0 ? [{ n, link: last.link }] : [] }
   }
 
-  /** What to store so that this lane no longer depends on what an older release stored. */
+  /** What to store so that this lane no longer depends on what an older release stored. @param {string} lane */
   keep(lane) {
     return { [`seen/${lane}`]: this.#summary(lane) }
   }
 
+  /** @param {string} lane @param {InboxEntry} entry */
   has(lane, { n, link, timeMs }) {
     const { count, highest, dropped } = this.#summary(lane)
     if (n > highest) return false
@@ -47,20 +60,20 @@ export class Seen {
     for (let row = Math.floor(count / rowLinks), left = rowsKept + 1; row >= 0 && left >= 0; --row, --left) {
       if (this.#state.get(`links/${lane}/${row}`)?.links.includes(fingerprint)) return true
     }
-    return dropped.some((mark) =>
+    return dropped.some((/** @type {any} */ mark) =>
       n === mark.n && mark.link ? mark.link === hex(link) : n <= mark.n && timeMs <= (mark.time ?? Infinity)
     )
   }
 
-  /** Whether a message with this number, or a higher one, was handled. */
+  /** Whether a message with this number, or a higher one, was handled. @param {string} lane @param {number} n */
   isUsed(lane, n) {
     return n <= this.#summary(lane).highest
   }
 
-  /** Returns what to store. */
+  /** Returns what to store. @param {string} lane @param {InboxEntry} entry */
   add(lane, { n, link, timeMs }) {
     const summary = this.#summary(lane)
-    const rowAt = (count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
+    const rowAt = (/** @type {number} */ count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
     // Where numbers begin again, so does a row: the mark of a row must not cover messages that were never handled.
     const newest = this.#state.get(rowAt(summary.count))
     const beginsAgain = n <= newest?.n
@@ -68,7 +81,7 @@ export class Seen {
     const { links, time } = (count === summary.count ? newest : this.#state.get(rowAt(count))) ?? { links: [], time: 0 }
     /** @type {Record<string, object | null>} */
     const changes = { [rowAt(count)]: { links: [...links, fingerprintOf(hex(link))], n, time: Math.max(time, timeMs) } }
-    let dropped = summary.dropped.map((mark) => ({ time: timeMs, ...mark }))
+    let dropped = summary.dropped.map((/** @type {any} */ mark) => ({ time: timeMs, ...mark }))
     const leaving = this.#state.get(rowAt(count, rowsKept + 1))
     if (leaving) {
       dropped = withMark(dropped, leaving)

@@ -1,11 +1,16 @@
 import { noteType } from './box.js'
-import { hex, join, unhex } from './crypto.js'
+import { join, unhex } from './crypto.js'
 import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
 import { draftOf } from './message.js'
 import { Outbox, hasOldKeys, keysMsMax, mayHaveBeenSent } from './outbox.js'
 import { Prover } from './prover.js'
-import { merged } from './values.js'
+import { mayBeUnawaited, merged } from './values.js'
+
+/**
+ * @typedef {import('./connection.js').Connection} Connection
+ * @typedef {import('./message.js').Outgoing} Outgoing
+ */
 
 const publishHeaderBytes = 32
 const erasuresAskedMax = 100
@@ -17,27 +22,52 @@ const secondLookMs = 500
 
 /** Takes messages from the application to their outcome: asks who can read them, and publishes what the outbox makes of them. */
 export class Sender {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'clock',
+    'closed',
+    'emit',
+    'encryption',
+    'groupPosts',
+    'groupSync',
+    'lateMembers',
+    'messenger',
+    'options',
+    'outcomes',
+    'ownCopies',
+    'readers',
+    'report',
+    'resends',
+    'restore',
+    'self',
+    'state',
+    'stop',
+    'unconfirmed',
+    'uploads'
+  ])
+
+  #parts
   #outbox
+  /** @type {any} */
   #sent = null // the batch that waits for its receipt
+  /** @type {any} */
   #receipt = null
   #isSending = false
   #isWanted = false // again, while it was sending
   #whenIdle = new Set()
   #batchBytes = batchBytesMin
-  #wake = null
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #wake
   #waiters = new Map() // id of a message → {resolve, reject} of its send()
   #met = new Set() // lanes that were compared with the node's, on this connection
   #askedAt = -Infinity // when the node was last asked who can read
   prover
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    const {
-      state,
-      self,
-      options: { nodeKeys }
-    } = (this.#device = device)
+  /** @param {import('./parts.js').Parts<typeof Sender.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    const { state, self } = parts
+    const { nodeKeys } = parts.options
     this.#outbox = new Outbox(unhex(self.permalink), self.pair, {
       messages: state.under('out/'),
       answered: state.under('answered/'),
@@ -46,7 +76,7 @@ export class Sender {
     })
     this.prover = new Prover(state, this.#outbox, {
       nodeKeys,
-      report: (error) => device.report(error),
+      report: (error) => parts.report(error),
       flush: () => this.flush()
     })
   }
@@ -57,14 +87,14 @@ export class Sender {
 
   /** Whether the post with which this identity leaves a group is still waiting. @param {string} id */
   isLeaving(id) {
-    return this.#outbox.some(({ group, isLast }) => isLast && group === id)
+    return this.#outbox.some((/** @type {Outgoing} */ { group, isLast }) => isLast && group === id)
   }
 
   /** It must not be sent again under another link. @param {string} link of a message that this identity has erased or unsent */
   noteErased(link) {
-    const { state, resends, messenger } = this.#device
+    const { state, resends, unconfirmed } = this.#parts
     resends.noteUnsent(link)
-    messenger?.unconfirmed.dropDraft(link)
+    unconfirmed?.dropDraft(link)
     return state.save(this.#outbox.markErased(link))
   }
 
@@ -73,17 +103,23 @@ export class Sender {
    * @param {import('./message.js').Draft} draft @param {boolean} [isOfEarlierRun] @returns {Promise<any>}
    */
   send(draft, isOfEarlierRun) {
-    if (this.#device.closed) throw this.#device.closed
+    if (this.#parts.closed) throw this.#parts.closed
     this.#outbox.check(draft)
     const { id, changes } = this.#outbox.add(
-      merged(draft, { privacy: draft.privacy ?? this.#device.options.privacy, isOpen: true }),
+      merged(draft, { privacy: draft.privacy ?? this.#parts.options.privacy, isOpen: true }),
       isOfEarlierRun
     )
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
-    outcome.catch(() => {})
-    this.#device.state.set(changes)
+    mayBeUnawaited(outcome)
+    this.#parts.state.set(changes)
     queueMicrotask(() => this.flush())
     return outcome
+  }
+
+  /** @param {string} id of a message that has never left @param {SignetError} error */
+  cancel(id, error) {
+    this.#refuse(this.#outbox.find(id), error)
+    this.flush()
   }
 
   /** For the client of `to`, never in the clear. @param {string} to @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
@@ -91,6 +127,7 @@ export class Sender {
     return this.send({
       ...draftOf(to, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType, privacy: 'required' }),
       isQuiet: true,
+      quiet: 'all',
       ...more
     })
   }
@@ -100,7 +137,7 @@ export class Sender {
     /** @type {import('./connection.js').Connection} */ connection,
     /** @type {import('./message.js').Draft} */ draft
   ) {
-    const { readers, options, attachment } = this.#device
+    const { readers, options, attachment } = this.#parts
     const { to, tag, group, privacy = options.privacy } = draft
     if (group || privacy === 'off') return Boolean(group)
     const isStranger = readers.of(to).versions === 0
@@ -108,13 +145,13 @@ export class Sender {
     const lookAgain = () => attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
     if (isStranger && !readers.of(to).isPrivate) await lookAgain()
     while (this.#waitsForKey({ to, privacy })) await lookAgain()
-    return Boolean(this.#device.encryption.choose({ to, tag, privacy }).sealed)
+    return Boolean(this.#parts.encryption.choose({ to, tag, privacy }).sealed)
   }
 
   /** Resolves when no message is under way, or after this time. @param {number} ms */
   async whenIdle(ms) {
     if (!this.#isSending) return
-    const pause = this.#device.attachment.pause(ms)
+    const pause = this.#parts.attachment.pause(ms)
     await new Promise((resolve) => {
       this.#whenIdle.add(resolve)
       pause.then(resolve)
@@ -123,15 +160,17 @@ export class Sender {
 
   /** Notes to the person's other devices hold the copies of accepted messages, which nobody else can send. @param {number} ms */
   async whenOwnNotesSent(ms) {
-    const { permalink } = this.#device.self
-    if (this.#outbox.some(({ to, isQuiet, outcome }) => isQuiet && !outcome && to === permalink))
+    const { permalink } = this.#parts.self
+    if (
+      this.#outbox.some((/** @type {Outgoing} */ { to, isQuiet, outcome }) => isQuiet && !outcome && to === permalink)
+    )
       await this.whenIdle(ms)
   }
 
   /** The text of a disappearing message must not outlive it in the store. */
   dropExpired() {
-    const changes = this.#outbox.dropExpired(this.#device.clock.reached)
-    if (Object.keys(changes).length > 0) this.#device.state.shred(changes)
+    const changes = this.#outbox.dropExpired(this.#parts.clock.reached)
+    if (Object.keys(changes).length > 0) this.#parts.state.shred(changes)
   }
 
   /** On a new connection. */
@@ -151,7 +190,7 @@ export class Sender {
     this.#waiters.clear()
   }
 
-  /** The next batch, after asking who can read it. */
+  /** The next batch, after asking who can read it. @param {Connection} connection */
   async #next(connection) {
     for (;;) {
       const undecided = this.#outbox.undecided(Date.now())
@@ -166,7 +205,7 @@ export class Sender {
     }
   }
 
-  /** @param {import('./connection.js').Connection} connection */
+  /** @param {Connection} connection */
   async #askForErasures(connection) {
     const links = this.#outbox.uncheckedResends().slice(0, erasuresAskedMax)
     const answer = await connection.ask('readers', { erased: links }).catch((cause) => {
@@ -175,12 +214,15 @@ export class Sender {
     this.#outbox.noteErasures(links, Array.isArray(answer?.erased) ? answer.erased : [])
   }
 
+  /** @param {Connection} connection @param {Outgoing[]} messages */
   async #decide(connection, messages) {
-    const { readers, self, messenger } = this.#device
+    const { readers, self, groupPosts } = this.#parts
+    /** @type {(some: Outgoing[], field: string) => string[]} */
     const unique = (some, field) => [...new Set(some.map((each) => each[field]).filter(Boolean))]
     const outdated = messages.filter((each) => hasOldKeys(each, Date.now()))
     const mayHaveLeft = outdated.filter(({ isOpen }) => !isOpen)
-    await messenger?.groups.refresh(connection, unique(outdated, 'group'))
+    await groupPosts?.refresh(connection, unique(outdated, 'group'))
+    if (connection.isOver) throw await connection.ended // The inbox may not have been read to its end.
     const people = unique(
       messages.filter(({ privacy, group }) => privacy !== 'off' && !group),
       'to'
@@ -210,20 +252,20 @@ export class Sender {
 
   /** Whether this message would be refused only because its recipient is in the middle of a key rotation. */
   #waitsForKey(/** @type {{ to: string, privacy?: string, group?: string }} */ { to, privacy, group }) {
-    const { readers } = this.#device
+    const { readers } = this.#parts
     if (group || privacy === 'off') return false
     return (privacy === 'required' || readers.of(to).isPrivate) && readers.expectsKey(to)
   }
 
   /** A bot has no encryption keys that could change. The claim that it is one is still checked now and then. */
   #isKnownBot(/** @type {string} */ who) {
-    const { isBot, isFresh, keys } = this.#device.readers.of(who)
+    const { isBot, isFresh, keys } = this.#parts.readers.of(who)
     return isBot && isFresh && keys.length === 0 && performance.now() - this.#askedAt < keysMsMax
   }
 
-  /** For a message that has never left. A post has its key already. */
+  /** For a message that has never left. A post has its key already. @param {Outgoing} message @param {boolean} needsKey */
   #chooseKey(message, needsKey) {
-    const { encryption, readers, state } = this.#device
+    const { encryption, readers, state } = this.#parts
     try {
       if (message.version && !readers.isOffered)
         throw new SignetError('wrong_format', 'This cluster does not support objects with versions yet')
@@ -232,14 +274,17 @@ export class Sender {
       this.#waitForGroupKey(message, how)
       state.set(this.#outbox.decide(message, how))
       if (message.sealed) message.sealed.at = Date.now()
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       this.#refuse(message, error)
     }
   }
 
-  /** For a message that may have left. `accepted`: those of its lane that the cluster has, with their keys. */
+  /**
+   * For a message that may have left. `accepted`: those of its lane that the cluster has, with their keys.
+   * @param {Outgoing} message @param {Map<Outgoing, import('./encryption.js').StoredKey>} accepted
+   */
   #renewKey(message, accepted) {
-    const { encryption, state } = this.#device
+    const { encryption, state } = this.#parts
     const { sealed, earlier = [] } = message
     try {
       const how = accepted.has(message) ? { sealed: accepted.get(message) } : encryption.choose(message)
@@ -249,52 +294,53 @@ export class Sender {
         state.set(this.#outbox.decide(message, { ...how, earlier: [sealed, ...earlier] }))
       }
       if (message.sealed) message.sealed.at = Date.now()
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       this.#refuse(message, error)
     }
   }
 
   /** The notes with a new group key are behind the post in the outbox, and should arrive before it. */
-  #waitForGroupKey(message, /** @type {import('./encryption.js').Choice} */ { sealed }) {
+  #waitForGroupKey(/** @type {Outgoing} */ message, /** @type {import('./encryption.js').Choice} */ { sealed }) {
     if (message.group && sealed && sealed !== message.sealed) message.notBefore = Date.now() + secondLookMs
   }
 
-  /** A store that was restored from a backup goes on where the cluster stands. */
+  /** A store that was restored from a backup goes on where the cluster stands. @param {string} to @param {{ n: number, link: string }} [tail] */
   #meet(to, tail) {
-    const { state, uploads, messenger } = this.#device
+    const { state, uploads, groupPosts } = this.#parts
     const floor = state.get(`healed/${to}`)
     const found = tail ? this.#outbox.meet(to, tail, floor) : {}
     if (found) this.#met.add(to)
-    if (found && tail) this.#device.reusedNumbers.check(to, tail)
-    if (found?.from === undefined) return
+    if (found && tail) this.#parts.restore.checkLane(to, tail)
+    if (!tail || found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
-    this.#device.emit('healed', { to })
-    for (const message of found.doubtful) this.#refuse(message, mayHaveBeenSent(message))
+    this.#parts.emit('healed', { to })
+    for (const message of found.doubtful ?? []) this.#refuse(message, mayHaveBeenSent(message))
     if (tail.n < found.from) return
     // Files and posts wait outside the outbox. They are dropped in the write that moves the lane, or a restart would send them.
-    const drafts = [...uploads.dropEarlier(to), ...(messenger?.groups.dropEarlier(to) ?? [])]
+    const drafts = [...uploads.dropEarlier(to), ...(groupPosts?.dropEarlier(to) ?? [])]
     const finishers = drafts.map((draft) => this.#prepareFinish(draft, mayHaveBeenSent(draft)))
-    state.save({}).then(
-      () => finishers.forEach((finish) => finish()),
-      () => {}
-    )
+    state.afterWrite(() => finishers.forEach((finish) => finish()))
   }
 
-  /** A lane must not go back past an accepted message without sending it again. Returns what to store. */
+  /** A lane must not go back past an accepted message without sending it again. Returns what to store. @param {any[]} ended */
   #confirmHealed(ended) {
     const keys = ended.filter(({ error }) => !error).map(({ message }) => `healed/${message.to}`)
-    return Object.fromEntries(keys.filter((key) => this.#device.state.get(key) !== undefined).map((key) => [key, null]))
+    return Object.fromEntries(keys.filter((key) => this.#parts.state.get(key) !== undefined).map((key) => [key, null]))
   }
 
+  /** @param {Outgoing} message @param {SignetError} error */
   #refuse(message, error) {
+    const { state } = this.#parts
     message.isOpen = false
     const finish = this.#prepareFinish(message, error)
-    this.#device.state.save(this.#outbox.drop(message)).then(finish, () => {})
+    state.set(this.#outbox.drop(message))
+    state.afterWrite(finish)
   }
 
   /** Sends what waits, a batch at a time. */
   async flush() {
-    const connection = this.#device.attachment.connection
+    const { restore } = this.#parts
+    const connection = this.#parts.attachment.connection
     this.#isWanted = this.#isSending
     if (this.#isSending || !connection) return
     this.#isSending = true
@@ -302,93 +348,71 @@ export class Sender {
     const began = Date.now()
     try {
       for (let batch; (batch = await this.#next(connection)); ) {
-        await this.#device.state.save({}) // what the batch follows from is durable before it leaves
-        const restores = this.#device.messenger?.history.restores
-        const tally = restores?.tally
-        const receipt = await this.#publish(connection, batch)
-        for (const { code, index } of receipt.outcomes) if (code === 'accepted') restores?.noteAccepted(index, tally)
+        await this.#parts.state.save({}) // what the batch follows from is durable before it leaves
+        const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
         const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(
           batch,
           receipt,
           Date.now(),
-          this.#device.readers.isOffered
+          this.#parts.readers.isOffered
         )
-        if (delayed) this.#device.report(new SignetError('delayed', `The node is not accepting messages (${delayed})`))
+        if (delayed) this.#parts.report(new SignetError('delayed', `The node is not accepting messages (${delayed})`))
         if (receipt.quota) {
           const { quota, retryAfterMs } = receipt
-          this.#device.report(
+          this.#parts.report(
             new SignetError('quota', `The quota ${quota} is used up`, {
               quota,
               retryAt: new Date(Date.now() + retryAfterMs)
             })
           )
         }
-        if (delayed === 'no_quorum') this.#device.attachment.leave(connection)
+        if (delayed === 'no_quorum') this.#parts.attachment.leave(connection)
         // Before the outcome is stored: after a crash in between, the message is accepted again as a duplicate.
         for (const { message, error, ...outcome } of ended) {
-          if (!error) this.#device.encryption.accepted(message)
-          if (!error && this.#device.messenger) await this.#device.messenger.accepted(message, outcome)
-          if (error?.code === 'not_for_here') this.#device.messenger?.unconfirmed.keepUnsend(message)
-          if (error && message.isLast) this.#device.messenger?.groups.repeatLeave(message.group)
-          if (error?.code === 'file_missing') this.#device.messenger?.lateMembers.forwardWithoutFile(message)
+          if (!error) this.#parts.encryption.accepted(message)
+          if (!error && this.#parts.messenger) await this.#parts.messenger.accepted(message, outcome)
+          if (error?.code === 'not_for_here') this.#parts.unconfirmed?.keepUnsend(message)
+          if (error && message.isLast) this.#parts.groupSync?.repeatLeave(message.group)
+          if (error?.code === 'file_missing') this.#parts.lateMembers?.forwardWithoutFile(message)
         }
-        await this.#noteResent(connection, batch, receipt)
+        await restore.noteResent(connection, batch, receipt)
         const finishers = ended.map(({ message, error, ...outcome }) => this.#prepareFinish(message, error, outcome))
-        await this.#device.state.save({ ...changes, ...this.#confirmHealed(ended) })
-        for (const error of untrue) this.#device.report(error)
+        await this.#parts.state.save({ ...changes, ...this.#confirmHealed(ended) })
+        for (const error of untrue) this.#parts.report(error)
         for (const finish of finishers) finish()
         if (behind.length > 0) await this.#resume(connection, behind)
       }
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       // Without an answer the outcome is unknown: the next connection sends the same messages with the same numbers.
-      if (error !== this.#device.closed && !connection.isOver) await this.#device.stop(error)
+      if (error !== this.#parts.closed && !connection.isOver) await this.#parts.stop(error)
     }
     this.#isSending = false
     for (const resolve of this.#whenIdle) resolve()
     this.#whenIdle.clear()
     const wakeAt = this.#outbox.wakeAt(began)
-    if (wakeAt && !this.#device.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
-    if (this.#isWanted || connection !== this.#device.attachment.connection) this.flush()
-    this.prover.ask(this.#device.attachment.connection)
+    if (wakeAt && !this.#parts.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
+    if (this.#isWanted || connection !== this.#parts.attachment.connection) this.flush()
+    this.prover.ask(this.#parts.attachment.connection)
   }
 
-  /** A message that is accepted again after a restore of the cluster has no second outcome, but its room may refuse it. */
-  async #noteResent(connection, { messages }, { outcomes }) {
-    const { resends, messenger } = this.#device
-    for (const [i, { message, n, link: bytes }] of messages.entries()) {
-      const { code, index } = outcomes[i] ?? {}
-      const isAgain = message.outcome === 'accepted'
-      if (!['accepted', 'duplicate'].includes(code)) continue
-      if (isAgain || message.isOfEarlierRun) messenger?.lateMembers.noteLateRequest(message)
-      if (!(isAgain || message.replaces)) continue
-      const link = hex(bytes)
-      // If the receipt of the resend was lost, the message is a duplicate at its new index.
-      const hasMoved = code === 'accepted' || link !== message.link || (index > 0 && index !== message.index)
-      if (messenger && message.group && isAgain) {
-        if (hasMoved) messenger.unconfirmed.addResent(message, { link, index, n })
-        messenger.lateMembers.noteResentPost(connection, message)
-      }
-      if (isAgain && !message.isQuiet) await resends.noteAcceptedAgain(message, { link, index })
-      const earlier = isAgain ? message.link : message.replaces
-      if (!message.isQuiet && earlier !== link) await resends.finish(earlier, message, { link, index })
-    }
-  }
-
-  /** These lanes go on where they end at the node. */
+  /** These lanes go on where they end at the node. @param {Connection} connection @param {string[]} lanes */
   async #resume(connection, lanes) {
-    const tails = await this.#device.readers.refresh(connection, [], lanes)
+    const tails = await this.#parts.readers.refresh(connection, [], lanes)
     for (const [to, tail] of tails) {
       const resumed = this.#outbox.resume(to, tail)
       if (!resumed) continue
-      this.#device.reusedNumbers.add(to, tail.n + 1, this.#device.state.get(`lane/${to}`).n)
-      await this.#device.state.save(resumed.changes)
-      this.#device.report(resumed.error)
+      this.#parts.restore.noteLostNumbers(to, tail.n + 1, this.#parts.state.get(`lane/${to}`).n)
+      await this.#parts.state.save(resumed.changes)
+      this.#parts.report(resumed.error)
     }
   }
 
-  /** Publishes a batch. Resolves with its receipt, or with what stands for it where the node gives none. */
+  /**
+   * Publishes a batch. Resolves with its receipt, or with what stands for it where the node gives none.
+   * @param {Connection} connection @param {any} batch
+   */
   async #publish(connection, batch) {
-    const without = (problem) => ({ problem, outcomes: [], retryAfterMs: 0, quota: '' })
+    const without = (/** @type {string} */ problem) => ({ problem, outcomes: [], retryAfterMs: 0, quota: '' })
     if (batch.bytes.length + publishHeaderBytes > connection.packetBytesMax) return without('too_large')
     this.#sent = batch
     this.#receipt = null
@@ -398,6 +422,7 @@ export class Sender {
     return this.#receipt ?? without(reason.startsWith('quota ') ? 'rate_limited' : reason || 'unknown_outcome')
   }
 
+  /** @param {Uint8Array} payload */
   takeReceipt(payload) {
     const receipt = readReceipt(payload)
     if (!this.#sent || !isAbout(receipt, this.#sent))
@@ -405,7 +430,10 @@ export class Sender {
     this.#receipt = receipt
   }
 
-  /** Call it right before the write that ends the message, and call the returned function once that write is durable. */
+  /**
+   * Call it right before the write that ends the message, and call the returned function once that write is durable.
+   * @param {import('./message.js').Draft & Record<string, any>} message @param {SignetError} [error] @param {object} [outcome]
+   */
   #prepareFinish(message, error, outcome) {
     const { id, to, tag, group, sealed, unreadableOn = [], isQuiet, version } = message
     const facts = error
@@ -419,12 +447,14 @@ export class Sender {
           ...(group && { group }),
           ...(version && { version })
         }
-    const report = isQuiet ? undefined : this.#device.outcomes.keep(facts, this.#waiters.has(id))
+    const report = isQuiet
+      ? undefined
+      : this.#parts.outcomes.keep(facts, this.#waiters.has(id) || error?.code === 'aborted', message.queueId)
     return () => {
       const waiter = this.#waiters.get(id)
       this.#waiters.delete(id)
       if (error) this.#met.delete(to)
-      if (error && isQuiet) this.#device.messenger?.ownCopies.noteRefusal(message, error)
+      if (error && isQuiet) this.#parts.ownCopies?.noteRefusal(message, error)
       error ? waiter?.reject(error) : waiter?.resolve(facts)
       report?.()
     }

@@ -10,15 +10,17 @@ const textBytesMax = 2000
 const waitingMax = 1000
 
 export class Signals {
-  #device
+  static uses = /** @type {const} */ (['attachment', 'contacts', 'directory', 'emit', 'keys', 'readers', 'self'])
+
+  #parts
   #lastSent = 0
   #lastOf = new Map() // device → time
   #inTurn = inTurn()
   #waiting = 0
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('./parts.js').Parts<typeof Signals.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** Without a connection, and to who cannot read it, it is dropped. @param {string[]} people @param {string} type @param {string} text */
@@ -30,7 +32,7 @@ export class Signals {
       attachment: { connection },
       readers,
       self
-    } = this.#device
+    } = this.#parts
     if (!connection || !(await readers.refresh(connection, people).catch(() => null))) return
     const timeMs = (this.#lastSent = Math.max(Date.now(), this.#lastSent + 1))
     await Promise.allSettled(
@@ -58,18 +60,21 @@ export class Signals {
     if (this.#waiting >= waitingMax) return
     ++this.#waiting
     this.#inTurn(() => this.#open(signal))
-      .catch(() => {})
+      .catch(() => {}) // Anybody can send an invalid signal, and a signal may be lost.
       .finally(() => --this.#waiting)
   }
 
+  /** @param {{ from: string, device: string, payload: string }} fields */
   async #open({ from, device, payload }) {
     const {
       attachment: { connection },
       directory,
       self,
       keys,
-      messenger
-    } = this.#device
+      contacts,
+      readers
+    } = this.#parts
+    if (!connection) return
     const raw = unbase64(payload)
     const [timeMs, box] = [numberOf(raw.subarray(0, 8)), raw.subarray(72)]
     const place = {
@@ -89,7 +94,9 @@ export class Signals {
       return
     this.#lastOf.set(device, timeMs)
     const { type, bytes } = openBox(box, place, keys)
-    if (type === presenceType) messenger?.contacts.hear(from, device, textOf(bytes))
-    else this.#device.emit('signal', { from, device, type, text: textOf(bytes) })
+    if (type === presenceType && from === self.permalink && textOf(bytes) === 'devices')
+      await readers.refresh(connection, [from])
+    else if (type === presenceType) contacts?.hear(from, device, textOf(bytes))
+    else this.#parts.emit('signal', { from, device, type, text: textOf(bytes) })
   }
 }

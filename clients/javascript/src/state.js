@@ -1,6 +1,7 @@
 import { SignetError } from './errors.js'
 import { expiryOfText } from './expiring-text.js'
 import { checkFormat } from './store-format.js'
+import { attempt } from './values.js'
 
 const timerMsMax = 86400000
 /** The key up to and including its first slash, or '' if it has none. */
@@ -30,6 +31,8 @@ export class State {
   #isClosed = false
   /** Resolves with the error of the first write that failed. */
   failed = new Promise((resolve) => { this.#fail = resolve })
+  /** Called with the changes of each durable write. */
+  onWritten = (changes) => {}
 
   static async open (store) {
     const state = new State()
@@ -58,7 +61,7 @@ export class State {
     return value
   }
 
-  /** [rest of the key, value] of all keys that begin so, in order of the keys. */
+  /** [rest of the key, value] of all keys that begin so, in order of the keys. @returns {[string, any][]} */
   under (prefix) {
     return this.keysUnder(prefix).sort().map((key) => [key.slice(prefix.length), this.get(key)])
   }
@@ -87,24 +90,37 @@ export class State {
 
   /** changes: {key: value, or null to forget it}. All of them become durable, or none. */
   async save (changes) {
-    if (this.#failure) throw this.#failure
-    if (this.#isClosed) throw new SignetError('closed', 'The store is closed')
-    const texts = Object.entries(changes).map(([key, value]) => [key, value === null ? null : JSON.stringify(value)])
-    for (const [key, text] of texts) this.#put(key, text)
-    if (!this.#waiting) {
-      const group = { changes: {}, done: null, shred: false }
-      this.#waiting = group
-      group.done = (this.#store.gather ? this.#writing.then(() => this.#store.gather()) : this.#writing).then(() => this.#write(group))
-      this.#writing = group.done.catch(() => {})
-    }
-    for (const [key, text] of texts) this.#waiting.changes[key] = text
-    for (const [key, text] of texts) if (text === null && this.#toShred.delete(key)) this.#waiting.shred = true
-    await this.#waiting.done
+    await this.#change(changes)
   }
 
   /** The same for who does not wait: the client stops when its store fails. All that is set before the next `await` is one write. */
   set (changes) {
-    this.save(changes).catch(() => {})
+    attempt(() => this.#change(changes))
+  }
+
+  #change (changes) {
+    if (this.#failure) throw this.#failure
+    if (this.#isClosed) throw new SignetError('closed', 'The store is closed')
+    const keys = Object.keys(changes)
+    const texts = keys.map((key) => changes[key] === null ? null : JSON.stringify(changes[key]))
+    const group = this.#waiting ??= this.#nextWrite()
+    keys.forEach((key, i) => {
+      this.#put(key, group.changes[key] = texts[i])
+      if (texts[i] === null && this.#toShred.delete(key)) group.shred = true
+    })
+    return group.done
+  }
+
+  #nextWrite () {
+    const group = { changes: {}, done: null, shred: false }
+    group.done = (this.#store.gather ? this.#writing.then(() => this.#store.gather()) : this.#writing).then(() => this.#write(group))
+    this.#writing = group.done.catch(() => {})  // `failed` reports it
+    return group
+  }
+
+  /** Calls back when all that has been set is durable. After a failed write it does not, and `failed` reports the error. */
+  afterWrite (callback) {
+    this.save({}).then(callback, () => {})
   }
 
   /** Also takes earlier values out of the store's file, where it can. */
@@ -134,6 +150,7 @@ export class State {
       this.#fail(this.#failure)
       throw this.#failure
     }
+    this.onWritten(group.changes)
   }
 
   /** Waits for what is being written. */

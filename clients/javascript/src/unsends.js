@@ -1,54 +1,190 @@
 import { interruptions } from './attachment.js'
-import { SignetError } from './errors.js'
+import { unhex } from './crypto.js'
 import { temporary } from './outbox.js'
+import { closedError, isHexId, wrong } from './values.js'
 
 const retryMs = 1000
 const newPostRetriesMax = 5
 const retryable = [...temporary, ...interruptions, 'unreachable']
 
-/** @typedef {import('signet-client').Place & { to: string, group?: string }} Sent */
+/**
+ * @typedef {import('signet-client').Place} Place
+ * @typedef {Place & { to: string, group?: string }} Sent
+ */
+
+/** @param {import('signet-client').Place} message */
+function placeOf(message) {
+  if (!isHexId(message?.link) || !Number.isSafeInteger(message.index))
+    throw wrong('Pass a received message or the result of send(): { index, link }')
+  return message
+}
+
+/** The recipient may also have a message that the cluster has pruned, or has lost in a restore. @param {import('./errors.js').SignetError} error */
+function ignoreIfTooLate(error) {
+  if (!['acknowledged', 'not_found'].includes(error.code)) throw error
+}
 
 /**
  * Like a message, an unsend outlasts a lost connection and a restart. All of its steps can be repeated.
  *
- * Durable: `unsend/LINK`: {to, group, link, index} of a message whose unsend has not finished.
+ * Durable: `unsend/LINK`: {to, group, link, index} of a message whose unsend has not finished; and `erasing/LINK`, the same for `erase`.
  */
 export class Unsends {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'closed',
+    'history',
+    'isClosing',
+    'keyRequests',
+    'messenger',
+    'queue',
+    'readers',
+    'report',
+    'resends',
+    'rosters',
+    'self',
+    'sender',
+    'state'
+  ])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('./parts.js').Parts<typeof Unsends.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+  }
+
+  /** After a restart it continues, so that the devices delete their copies if the nodes have. @param {Place & { from?: string }} message */
+  erase(message) {
+    return this.#whileErasing(message, () => this.#eraseAllCopies(message))
+  }
+
+  /** The same for a caller that does not wait. It outlasts a lost connection. @param {Place & { from?: string }} message */
+  eraseLater(message) {
+    this.#whileErasing(message, () => this.#retry(() => this.#eraseAllCopies(message)))
+      .catch(ignoreIfTooLate)
+      .catch((error) => this.#parts.isClosing || this.#parts.report(error))
+  }
+
+  /** @param {Place & { from?: string }} message @param {() => Promise<unknown>} steps */
+  async #whileErasing(message, steps) {
+    const { state } = this.#parts
+    const { link, index } = placeOf(message)
+    await state.save({ [`erasing/${link}`]: { link, index, from: message.from } })
+    await steps().finally(() => this.#parts.isClosing || state.set({ [`erasing/${link}`]: null }))
+  }
+
+  /** Resolves with false if the nodes had pruned the message, so that its recipient may have read it. @param {Place} message @returns {Promise<boolean>} */
+  async #eraseAllCopies(message) {
+    const resent = this.#parts.resends.find(placeOf(message).link)
+    if (!resent) return this.#erase(message)
+    const wasStored = await this.#eraseAllCopies(resent)
+    await this.#erase(message).catch(ignoreIfTooLate)
+    return wasStored
+  }
+
+  /** @param {Place & { from?: string }} message */
+  async #erase(message) {
+    const { attachment, resends, keyRequests, self, sender, messenger } = this.#parts
+    const { link } = placeOf(message)
+    const connection = await attachment.attached()
+    const reason = await connection.request({
+      which: 'erase',
+      erase: { index: resends.indexOf(message), link: unhex(link) }
+    })
+    keyRequests.drop(link)
+    if ((message.from ?? self.permalink) === self.permalink) keyRequests.noteUnsent(link)
+    await sender.noteErased(link)
+    await messenger?.deleteCopies(link)
+    return reason !== 'pruned'
+  }
+
+  /** @param {import('signet-client').Place & { to: string }} sent */
+  async askToErase(sent) {
+    const { keyRequests, queue, resends } = this.#parts
+    const { link } = placeOf(sent)
+    keyRequests.noteUnsent(link)
+    return queue.add(sent.to, String(resends.indexOf(sent)), { type: 'signet.erase', replyTo: link })
+  }
+
+  /** @param {Sent & { from?: string, originalIndex?: number }} sent @returns {Promise<'erased' | 'asked'>} */
+  async takeBack(sent) {
+    const { self } = this.#parts
+    if (this.#parts.closed) throw this.#parts.closed
+    if ((sent.from ?? self.permalink) !== self.permalink) throw wrong('Only its author can unsend a message')
+    placeOf(sent)
+    // The index of a post in the history is that of the room's copy, but the cluster erases a post by its original.
+    const { to, group, link, originalIndex } = sent
+    const original = originalIndex ? { to, group, link, index: originalIndex } : sent
+    return this.#run(original, () => this.#unsend(original))
+  }
+
+  /** @param {Sent} sent */
+  async #unsend(sent) {
+    const { attachment, messenger, resends, sender } = this.#parts
+    const { link } = sent
+    await this.#retry(() => attachment.attached())
+    const resent = resends.find(link)
+    await sender.noteErased(link)
+    if (resent) {
+      await this.takeBack({ to: sent.to, group: sent.group, ...resent })
+      resends.drop(link)
+    }
+    await this.#unsendEarlierLinks(sent)
+    const { answered } = (await messenger?.takeBack(sent)) ?? {}
+    const result = await this.#eraseOrAsk(sent)
+    await answered
+    return result
+  }
+
+  /** @param {Sent} sent */
+  async #eraseOrAsk(sent) {
+    const { attachment, messenger, readers } = this.#parts
+    const erase = () => this.#retry(() => this.#eraseAllCopies(sent))
+    if (sent.group) {
+      // Members delete their own copies when asked. Those on the nodes are erased as well.
+      await this.#retryForNewPost(erase).catch(ignoreIfTooLate)
+      return 'asked'
+    }
+    try {
+      if (await erase()) return 'erased'
+    } catch (/** @type {any} */ error) {
+      ignoreIfTooLate(error)
+    }
+    await this.#retry(async () => readers.refresh(await attachment.attached(), [sent.to]))
+    if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)
+    return 'asked'
   }
 
   /** Keeps the unsend in the store until `steps` has an outcome. @type {<T>(sent: Sent, steps: () => Promise<T>) => Promise<T>} */
-  async run({ to, group, link, index }, steps) {
-    const { state } = this.#device
+  async #run({ to, group, link, index }, steps) {
+    const { state } = this.#parts
     state.set({ [`unsend/${link}`]: { to, group, link, index } })
     try {
       return await steps()
     } finally {
-      if (!this.#device.isClosing) state.set({ [`unsend/${link}`]: null })
+      if (!this.#parts.isClosing) state.set({ [`unsend/${link}`]: null })
     }
   }
 
   /** Whether an unfinished unsend covers this message, under its own link or an earlier one. @param {string} link */
   isPending(link) {
-    const { state, resends } = this.#device
-    const covers = (/** @type {string} */ each) => each === link || (Boolean(each) && covers(resends.find(each)?.link))
+    const { state, resends } = this.#parts
+    /** @type {(each: string) => boolean} */
+    const covers = (each) => each === link || (Boolean(each) && covers(resends.find(each)?.link))
     return state.under('unsend/').some(([unsent]) => covers(unsent))
   }
 
   /** Repeats a step until the cluster has answered it. @type {<T>(step: () => Promise<T>) => Promise<T>} */
-  async retry(step) {
+  async #retry(step) {
     for (;;) {
       try {
         return await step()
-      } catch (error) {
+      } catch (/** @type {any} */ error) {
         if (!retryable.includes(error.code)) throw error
       }
-      if (this.#device.isClosing) throw this.#device.closed ?? new SignetError('closed', 'The client was closed')
-      await this.#device.attachment.pause(retryMs)
+      if (this.#parts.isClosing) throw this.#parts.closed ?? closedError()
+      await this.#parts.attachment.pause(retryMs)
     }
   }
 
@@ -57,31 +193,32 @@ export class Unsends {
    * room refuses the post, or below feature level 3, so the retries are limited.
    * @param {() => Promise<unknown>} erase
    */
-  async retryForNewPost(erase) {
+  async #retryForNewPost(erase) {
     for (let retries = 0; ; ++retries) {
       try {
         return await erase()
-      } catch (error) {
+      } catch (/** @type {any} */ error) {
         if (error.code !== 'acknowledged' || retries === newPostRetriesMax) throw error
       }
-      await this.#device.attachment.pause(retryMs)
+      await this.#parts.attachment.pause(retryMs)
     }
   }
 
   /** Starts the unsends that an earlier run has not finished. */
   resume() {
-    for (const [, sent] of this.#device.state.under('unsend/')) this.#start(sent)
+    for (const [, sent] of this.#parts.state.under('unsend/')) this.#start(sent)
+    for (const [, place] of this.#parts.state.under('erasing/')) this.eraseLater(place)
   }
 
   /**
    * Members who have read a post before it was sent again keep it under its earlier link, which only this device knows.
    * @param {{ to: string, group?: string, link: string }} post
    */
-  async unsendEarlierLinks({ to, group, link }) {
-    const { messenger, resends, state } = this.#device
-    if (!group || !messenger?.groups.rosters.isMember(group)) return
+  async #unsendEarlierLinks({ to, group, link }) {
+    const { messenger, resends, state, rosters } = this.#parts
+    if (!group || !rosters?.isMember(group)) return
     for (const earlier of resends.earlierLinksOf(link))
-      if (!state.get(`unsend/${earlier}`)) await messenger.takeBack({ to, group, link: earlier })
+      if (!state.get(`unsend/${earlier}`)) await messenger?.takeBack({ to, group, link: earlier })
   }
 
   /**
@@ -89,18 +226,17 @@ export class Unsends {
    * @param {string} link @param {import('./message.js').Facts} note that holds the unsend
    */
   async followOtherDevice(link, note) {
-    const { messenger, resends, sender } = this.#device
+    const { resends, sender, history } = this.#parts
     // A post is not in the history if it was erased before it came back.
-    const sent = note.group ? note : await messenger.history.find(link)
+    const sent = note.group ? note : await history?.find(link)
     const resent = sent && resends.find(link)
     if (resent) this.#start({ to: sent.to, group: sent.group, ...resent })
-    if (sent) await this.unsendEarlierLinks({ to: sent.to, group: sent.group, link })
+    if (sent) await this.#unsendEarlierLinks({ to: sent.to, group: sent.group, link })
     await sender.noteErased(link)
   }
 
   /** @param {Sent} sent */
   #start(sent) {
-    const device = this.#device
-    device.client.takeBack(sent).catch((error) => device.isClosing || device.report(error))
+    this.takeBack(sent).catch((error) => this.#parts.isClosing || this.#parts.report(error))
   }
 }

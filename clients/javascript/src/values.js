@@ -20,10 +20,11 @@ export function bytesOf(text) {
 
 /**
  * The same as `{ ...base, ...more }`, for code that runs for every message. In Node.js 20, a spread that is followed by new properties
- * creates new hidden classes each time, which is about twenty times slower.
+ * creates new hidden classes each time, which is about twenty times slower. That concerns only the first spread of an object.
+ * `Object.assign` would turn the larger messages into slow dictionaries.
  * @type {<A extends object, B extends object>(base: A, more: B) => Omit<A, keyof B> & B}
  */
-export const merged = (base, more) => Object.assign({}, base, more)
+export const merged = (/** @type {any} */ base, /** @type {any} */ more) => ({ ...{}, ...base, ...more })
 
 export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
 export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)
@@ -35,6 +36,9 @@ export const isGroupId = (/** @type {unknown} */ value) =>
   typeof value === 'string' && /^[0-9a-f]{64}\/[0-9a-f]{32}$/.test(value)
 export const isHexId = (/** @type {unknown} */ value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value)
 export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
+export const closedError = () => new SignetError('closed', 'The client was closed')
+export const cancelledError = () => new SignetError('aborted', 'The upload was cancelled')
+export const takenOverError = () => new SignetError('taken_over', 'Another tab has opened this store')
 
 /** @param {string} value */
 export function permalinkOf(value) {
@@ -73,3 +77,29 @@ export function inTurn() {
     return mine
   }
 }
+
+/**
+ * For a promise that its caller need not await, because an event also reports its failure. Whoever awaits it still gets the error.
+ * @type {<T>(promise: Promise<T>) => Promise<T>}
+ */
+export function mayBeUnawaited(promise) {
+  promise.catch(() => {})
+  return promise
+}
+
+/** @type {<T>(values: Iterable<T>) => T[]} */
+export const unique = (values) => [...new Set(values)]
+
+/** All devices then write the same snapshot for the same values. @type {<T>(values: Record<string, T>) => Record<string, T>} */
+export const sortedByKey = (values) => Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)))
+
+/** An error in a form that can be stored or passed to another tab. @param {any} error */
+export const plainError = (error) => ({
+  ...error,
+  message: error?.message ?? String(error),
+  setAside: undefined,
+  recoveryKey: error?.recoveryKey
+})
+/** @param {any} plain @returns {SignetError} */
+export const errorFrom = ({ recoveryKey, ...plain }) =>
+  Object.defineProperty(Object.assign(new SignetError(plain.code, ''), plain), 'recoveryKey', { value: recoveryKey })

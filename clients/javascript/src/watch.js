@@ -12,9 +12,10 @@ export class Watch {
   #heardAt = performance.now()
   #spokeAt = performance.now()
   #answeredAt = 0
-  /** Since when an answer, or anything after a ping, is awaited. */
+  /** Since when an answer, or anything after a ping, is awaited. @type {number | undefined} */
   #dueSince
   #isAsking = false
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #hasEnded = false
 

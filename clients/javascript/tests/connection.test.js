@@ -26,10 +26,10 @@ test('a refused subscription is no success', async (t) => {
     server.close()
   })
   const login = { permalink: random(32), device: { publicKey: random(32) }, clientId: 'c' }
-  await assert.rejects(
-    connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} }),
-    /refuses a subscription \(0x87\)/
-  )
+  await connection.open(`mqtt://127.0.0.1:${server.address().port}`, { login, on: {} })
+  await connection.subscribed
+  assert.ok(connection.isOver)
+  assert.match((await connection.ended).message, /refuses a subscription \(0x87\)/)
 })
 
 test('a node that answers but is unavailable is not blamed on the URL', async (t) => {

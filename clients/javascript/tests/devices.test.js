@@ -7,9 +7,9 @@ import { Connection } from '../src/connection.js'
 import { keyPair, ready, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
 import { Encryption } from '../src/encryption.js'
-import { Groups } from '../src/messenger/groups.js'
+import { GroupPosts } from '../src/groups/group-posts.js'
 import { Messenger } from '../src/messenger/messenger.js'
-import { Posts } from '../src/messenger/posts.js'
+import { Posts } from '../src/groups/posts.js'
 import { Receiver } from '../src/receiver.js'
 import { Removals } from '../src/removals.js'
 import { Sender } from '../src/sender.js'
@@ -225,6 +225,7 @@ test('what a member posted before its removal stays valid on every device, and n
   await Promise.all([phone.close(), laptop.close()])
   await anna.send(id, 'in time')
   await has(anna, 'in time')
+  const inTime = anna.history(id)[0].number
 
   // The node keeps the next post back until after the removal.
   const { take } = Posts.prototype
@@ -232,7 +233,7 @@ test('what a member posted before its removal stays valid on every device, and n
   const readers = new Set()
   t.mock.method(Posts.prototype, 'take', function (said, facts) {
     readers.add(this)
-    if (said.author !== anna.permalink || Number(said.number) < 3) return take.call(this, said, facts)
+    if (said.author !== anna.permalink || Number(said.number) <= inTime) return take.call(this, said, facts)
     kept.push([said, facts])
   })
   await anna.send(id, 'slipped in')
@@ -341,7 +342,15 @@ test('the snapshot is private, follows the devices, resists a rollback and is er
     return readSnapshot(place, uploaded.at(-1), keyPair(unhex(seeds[0]))).contents
   }
   assert.equal(await contentsFor(thiefStore), undefined)
-  assert.deepEqual(Object.keys(await contentsFor(store)), ['devices', 'objects', 'contacts', 'groups', 'recoveryParts'])
+  assert.deepEqual(Object.keys(await contentsFor(store)), [
+    'devices',
+    'objects',
+    'contacts',
+    'groups',
+    'charters',
+    'handoverLinks',
+    'recoveryParts'
+  ])
   assert.ok(!Buffer.concat(uploaded).includes('a secret name'))
 
   // The node shows no snapshot to a device that has never seen one. The removal proves that there was one.
@@ -473,7 +482,7 @@ test('a post of an earlier run has one outcome, whether it is refused before or 
   const store = memoryStore()
   const author = await open({ store })
   const id = await groupOf(author)
-  const flush = t.mock.method(Groups.prototype, 'flush', () => {}).mock
+  const flush = t.mock.method(GroupPosts.prototype, 'flush', () => {}).mock
   const waiting = ['before', 'in', 'accepted'].map((tag) => author.send(id, tag, { tag }))
   await author.close()
   await Promise.allSettled(waiting)

@@ -65,16 +65,15 @@ const callInHandler = (client, call) =>
     client.on('message', () => (outcome ??= call().then(resolve, resolve)))
   })
 
-test('a recovery key that a handler makes gets its history once the inbox has been read', async (t) => {
+test('a recovery key that a handler makes has the whole history', async (t) => {
   const { open, devices, replaceKey } = await startPerson(t)
   const me = await open(devices.absent)
   const replaced = await callInHandler(me, () => replaceKey(me))
-  await until(async () => !(await devices.absent.store.load()).repeatHandover)
   await assertWholeHistory(await open(replaced))
 })
 
-test('a handler cannot invite a device while its own history is arriving', async (t) => {
+test('an invitation that a handler makes has the whole history', async (t) => {
   const { open, devices } = await startPerson(t)
   const me = await open(devices.recovered)
-  assert.equal((await callInHandler(me, () => me.addDevice())).code, 'delayed')
+  await assertWholeHistory(await open({ identity: await callInHandler(me, () => me.addDevice()) }))
 })

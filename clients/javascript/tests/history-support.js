@@ -75,7 +75,8 @@ export async function openHistory(store, options = {}) {
     options,
     clock: new Clock(),
     self: { permalink: idOf('me') },
-    client: { erase: async () => {} },
+    unsends: { eraseLater: () => {} },
+    create: (Part) => new Part(device),
     emit: (name, value) => events.push({ name, ...value }),
     report: (error) => events.push({ name: 'error', error }),
     stop: (error) => events.push({ name: 'stop', error })

@@ -4,7 +4,7 @@ import { File } from 'node:buffer'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { hex } from '../src/crypto.js'
-import { Groups } from '../src/messenger/groups.js'
+import { GroupNotes } from '../src/groups/group-notes.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server } from './lifecycle/server.js'
 import { watchDevices } from './messengers.js'
@@ -59,7 +59,7 @@ for (const kind of ['message to an app', 'message to a messenger', 'post in a ne
     await until(() => author.history(to).length > 0)
     await author.close()
     // The reader does not know the group either, as when retention has deleted the roster.
-    const rosters = t.mock.method(Groups.prototype, 'takeMembership', () => false).mock
+    const rosters = t.mock.method(GroupNotes.prototype, 'takeMembership', () => false).mock
     reader = await openReader()
     await until(() => reader.missing.some((each) => each.link === link) && reader.pending === 0)
     await reader.close()

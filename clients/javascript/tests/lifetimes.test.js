@@ -7,12 +7,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { GroupKeys } from '../src/messenger/group-keys.js'
-import { Posts } from '../src/messenger/posts.js'
+import { GroupKeys } from '../src/groups/group-keys.js'
+import { Posts } from '../src/groups/posts.js'
 import { Readers } from '../src/readers.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server, findFaketime } from './lifecycle/server.js'
-import { changeAnswers, has, messengers, rowsOf, texts } from './messengers.js'
+import { changeAnswers, has, messengers, rowsOf, texts, watchDevices } from './messengers.js'
 import { collect, peopleAt, until } from './support.js'
 
 const server = new Server(process.env.SIGNET_BINARY)
@@ -124,6 +124,16 @@ test('a group key stays until a newer one is in use', async (t) => {
   await until(async () => !(await isKept()))
 })
 
+test('an object survives the loss of the device right after it was sent', async (t) => {
+  const [open, deviceOf] = [peopleAt(t, node), watchDevices(t)]
+  const [author, reader] = [await open(), await open()]
+  const recoveryKey = await author.makeRecoveryKey()
+  const { version } = await author.send(reader.permalink, 'plan', { version: author.nextVersion() })
+  await deviceOf(author).stop(new Error('the device is lost'), true)
+  const recovered = await open({ recoveryKey })
+  assert.equal((await recovered.latest(version.permalink)).text, 'plan')
+})
+
 test('a private object outlives the keys and the devices that it was sent to, and its key ends with it', async (t) => {
   const open = peopleAt(t, node)
   const stores = [memoryStore(), memoryStore()]
@@ -156,7 +166,7 @@ test('an invitation that is used too late says that its history is incomplete, a
   const open = messengers(t, node)
   const [phone, friend] = [await open(), await open()]
   await phone.setContact(friend.permalink, 'Friend')
-  const identity = await phone.addDevice()
+  const identity = await phone.addDevice({ expiresInMs: 60 * dayMs })
   await Promise.all([phone.close(), friend.close()])
   await pass(31)
   await until(async () => (await server.status()).rows.dues === 0)
@@ -332,4 +342,27 @@ test('the signet command deletes an old key by both clocks, also when nothing is
   await pass(8)
   signet('inbox', '--as', 'bank')
   assert.ok(!keys().includes(first))
+})
+
+test('an unused invitation expires for senders, for its holder and in the identity, and a used one stays', async (t) => {
+  const open = peopleAt(t, node, { messenger: true })
+  const deviceOf = watchDevices(t)
+  const [store, late] = [memoryStore(), memoryStore()]
+  const phone = await open()
+  const laptop = await open({ store, identity: await phone.addDevice() })
+  const script = await open({ identity: await phone.addDevice(), messenger: false })
+  const identity = await phone.addDevice()
+  const devices = [phone, laptop, script].map(({ device }) => device)
+  await Promise.all([phone, laptop, script].map((each) => each.close()))
+  await pass(8)
+  const friend = await open()
+  assert.deepEqual((await friend.send(phone.permalink, 'hello')).unreadableOn, [])
+  assert.deepEqual(deviceOf(friend).readers.of(phone.permalink).able.sort(), [...devices].sort())
+  await assert.rejects(open({ identity, store: late }), { code: 'login_refused', reason: 'expired' })
+  const again = await open({ store })
+  assert.deepEqual(
+    (await again.listDevices()).map(({ key }) => key),
+    devices
+  )
+  await open({ identity: await again.addDevice(), store: late })
 })

@@ -72,15 +72,15 @@ test('a member whose leave follows a new addition in the room gets later posts',
 test('a leave that has waited for a connection follows a new addition', async (t) => {
   const deviceOf = watchDevices(t)
   const { owner, member, other, id } = await startGroup(t)
-  const { groups } = deviceOf(member).messenger
-  const { mock } = t.mock.method(groups, 'flush', () => {})
+  const { groupPosts } = deviceOf(member).messenger
+  const { mock } = t.mock.method(groupPosts, 'flush', () => {})
   const left = member.leaveGroup(id)
   await owner.changeGroup(id, { add: [member.permalink] })
   await owner.send(id, 'before the leave')
   await has(member, 'before the leave')
   mock.restore()
-  const repairs = t.mock.method(deviceOf(owner).messenger.groups, 'requestRepair').mock
-  groups.flush()
+  const repairs = t.mock.method(deviceOf(owner).messenger.groupSync, 'repair').mock
+  groupPosts.flush()
   await left
   await until(() => !isListed(owner, member) && !isListed(other, member))
   assert.equal(repairs.callCount(), 0)

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import * as current from 'signet-client'
 import { keyNamedIn } from '../src/box.js'
 import { unbase64 } from '../src/crypto.js'
-import { Posts } from '../src/messenger/posts.js'
+import { Posts } from '../src/groups/posts.js'
 import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { Node, until } from './support.js'
 
@@ -108,4 +108,25 @@ test('the old client ignores the notes that repair a restore', { skip }, async (
   }
   await Promise.all([has(member, 'last'), until(() => shown.length > 0)])
   assert.deepEqual([texts(member), shown], [['last'], ['last']])
+})
+
+test('an older group gets admins, and older members follow them through its creator', { skip }, async (t) => {
+  const open = messengers(t)
+  const [creator, member, admin, added] = [await open('old'), await open('old'), await open('new'), await open('new')]
+  const { id } = await creator.createGroup('Team', [member.permalink, admin.permalink])
+  await creator.close()
+  const upgraded = await open('new', { store: creator.store })
+  await assert.rejects(upgraded.changeGroup(id, { promote: [member.permalink] }), { code: 'wrong_format' })
+  await upgraded.changeGroup(id, { promote: [admin.permalink] })
+  await until(() => admin.groups[0]?.admins.length === 2)
+  await admin.changeGroup(id, { add: [added.permalink], name: 'Crew' })
+  await until(() => member.groups[0]?.members.length === 4)
+  await member.send(id, 'from the older client')
+  await has(added, 'from the older client')
+  assert.deepEqual([admin.groups[0].olderClients, member.groups[0].name], [[member.permalink], 'Team'])
+
+  await member.close()
+  const updated = await open('new', { store: member.store })
+  await admin.send(id, 'after the update')
+  await until(() => updated.groups[0].name === 'Crew' && updated.groups[0].admins.length === 2)
 })

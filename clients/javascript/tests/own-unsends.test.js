@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
-import { Groups } from '../src/messenger/groups.js'
+import { GroupPosts } from '../src/groups/group-posts.js'
 import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
 import { has, texts } from './messengers.js'
@@ -208,8 +208,8 @@ test('takeBack() of a post fails if its author has been removed from the group m
   const sent = await member.send(id, 'post')
   await Promise.all([has(owner, 'post'), has(member, 'post')])
   // The removal arrives after the unsend has been queued.
-  const { refresh } = Groups.prototype
-  const delayed = t.mock.method(Groups.prototype, 'refresh', async function (...given) {
+  const { refresh } = GroupPosts.prototype
+  const delayed = t.mock.method(GroupPosts.prototype, 'refresh', async function (...given) {
     delayed.mock.restore()
     await owner.changeGroup(id, { remove: [member.permalink] })
     await until(() => member.groups.length === 0)

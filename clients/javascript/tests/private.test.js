@@ -6,7 +6,7 @@ import { Connection } from '../src/connection.js'
 import { hex, join, keyPair, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
 import { makeVersion } from '../src/identity.js'
-import { Posts } from '../src/messenger/posts.js'
+import { Posts } from '../src/groups/posts.js'
 import { has, messengers, rowsOf, texts } from './messengers.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 

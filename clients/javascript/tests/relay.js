@@ -6,6 +6,7 @@ import { connect, createServer } from 'node:net'
 export async function relay(to, rate, { seed = 1, delayMs = 0, jitter = 1 } = {}) {
   const sockets = new Set()
   const link = { up: 0, connections: 0, isCut: false }
+  let isDown = false
   const chance = () => (seed = (seed * 48271) % 2147483647) / 2147483647
   function carry(from, into, isUp) {
     const queue = []
@@ -38,6 +39,7 @@ export async function relay(to, rate, { seed = 1, delayMs = 0, jitter = 1 } = {}
       })
   }
   const server = createServer((client) => {
+    if (isDown) return client.destroy()
     ++link.connections
     const node = connect(new URL(to).port, '127.0.0.1')
     carry(client, node, true)
@@ -48,6 +50,11 @@ export async function relay(to, rate, { seed = 1, delayMs = 0, jitter = 1 } = {}
     url: to.replace(/:\d+/, `:${server.address().port}`),
     cut: () => {
       link.isCut = true
+    },
+    /** While it is down, it ends every connection. */
+    setDown: (value) => {
+      isDown = value
+      if (isDown) for (const each of sockets) each.destroy()
     },
     close: () => {
       server.close()

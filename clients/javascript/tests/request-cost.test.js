@@ -79,3 +79,23 @@ test('a request is stored in one write together with the reply before it', async
   const withPosition = written.filter((changes) => changes.inbox && Object.entries(changes).some(isRequest))
   assert.equal(withPosition.length, requests - 1)
 })
+
+test('at its start, the client sends independent requests without waiting for their answers', async (t) => {
+  const store = node.path('returning.store')
+  await (await acquainted(t, { store })).close()
+  const events = []
+  for (const name of ['ask', 'request']) {
+    const original = Connection.prototype[name]
+    t.mock.method(Connection.prototype, name, function (...args) {
+      events.push(name)
+      return original.apply(this, args).finally(() => events.push('answer'))
+    })
+  }
+  const { open } = Connection.prototype
+  t.mock.method(Connection.prototype, 'open', async function (...args) {
+    await open.apply(this, args)
+    events.push(await Promise.race([this.subscribed, 'subscribing']))
+  })
+  await acquainted(t, { store })
+  assert.match(events.join(' '), /^subscribing ask answer request request request /)
+})

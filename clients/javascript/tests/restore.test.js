@@ -1,17 +1,17 @@
-// Groups, queues and account snapshots when the cluster or a device loses its newest state.
+// GroupNotes, queues and account snapshots when the cluster or a device loses its newest state.
 import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileAt, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
-import { Groups } from '../src/messenger/groups.js'
-import { LateMembers } from '../src/messenger/late-members.js'
-import { Unconfirmed } from '../src/messenger/unconfirmed.js'
+import { GroupNotes } from '../src/groups/group-notes.js'
+import { LateMembers } from '../src/groups/late-members.js'
+import { Unconfirmed } from '../src/groups/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { Sender } from '../src/sender.js'
-import { has, rowsOf, texts } from './messengers.js'
+import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { closeWhenProved, replaceRoomBot, silentUrl, start } from './restores.js'
 import { backupOf, next, until } from './support.js'
 
@@ -118,7 +118,7 @@ test('a post with a reused number stays valid if its author is removed before th
 
 test("a repair by one of the owner's devices does not cut off a member whom another has just added", async (t) => {
   const { node, open } = await start(t)
-  const create = t.mock.method(Groups.prototype, 'create')
+  const deviceOf = watchDevices(t)
   const [phone, anna, ben] = await Promise.all([0, 1, 2].map(() => open({ marks: false })))
   const laptop = await open({ identity: await phone.addDevice(), marks: false })
   const group = await phone.createGroup('Team', [anna.permalink, ben.permalink])
@@ -128,7 +128,7 @@ test("a repair by one of the owner's devices does not cut off a member whom anot
   node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
   await laptop.changeGroup(group.id, { add: [ben.permalink] })
   assert.equal(phone.groups[0].members.length, 2)
-  create.mock.calls[0].this.requestRepair(group.id)
+  deviceOf(phone).messenger.groupSync.requestRepair(group.id)
   await phone.send(group.id, 'after the repair')
   node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
   await until(() => anna.groups[0].members.length === 3)
@@ -645,14 +645,15 @@ test('a leave that a restore has rolled back before anybody read it is repeated'
 
 test('a refused post is sent again in a group that its owner has left', async (t) => {
   const { node, open } = await start(t)
+  const deviceOf = watchDevices(t)
   const [owner, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
-  const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
+  const { id } = await owner.createGroup('Care', [ben.permalink, anna.permalink])
   await owner.leaveGroup(id)
   await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
   await replaceRoomBot(node)
   // The first request for a repair is lost, so the author has to ask again.
-  const { takeNote } = Groups.prototype
-  const lost = t.mock.method(Groups.prototype, 'takeNote', function (note, ...rest) {
+  const { takeNote } = GroupNotes.prototype
+  const lost = t.mock.method(deviceOf(ben).messenger.groupNotes, 'takeNote', function (note, ...rest) {
     if (note.what !== 'who' || !note.isRefused) return takeNote.call(this, note, ...rest)
     lost.mock.restore()
     anna.send(id, 'refused too')

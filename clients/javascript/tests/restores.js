@@ -6,8 +6,8 @@ import { rowsOf } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
 /** A node of its own, and messengers that collect their errors. */
-export async function start(t) {
-  const node = await Node.start()
+export async function start(t, settings) {
+  const node = await Node.start(settings)
   const openAt = peopleAt(t, node, { messenger: true })
   t.after(() => node.end())
   node.deployRooms()

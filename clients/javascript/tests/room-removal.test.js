@@ -1,9 +1,9 @@
-// Groups when the operator removes the room bot, so that their rooms lose their members and their waiting posts.
+// GroupPosts when the operator removes the room bot, so that their rooms lose their members and their waiting posts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { Groups } from '../src/messenger/groups.js'
-import { Unconfirmed } from '../src/messenger/unconfirmed.js'
+import { GroupPosts } from '../src/groups/group-posts.js'
+import { Unconfirmed } from '../src/groups/unconfirmed.js'
 import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { replaceRoomBot, start } from './restores.js'
 import { next, until } from './support.js'
@@ -24,7 +24,7 @@ test('a group works again after its bot was removed and deployed again', async (
   await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
   const batch = [...'abcdefgh']
   await Promise.all(batch.map((text) => owner.send(id, text)))
-  deviceOf(owner).messenger.groups.requestRepair(id)
+  deviceOf(owner).messenger.groupSync.requestRepair(id)
   await owner.send(id, 'forwarded')
   await node.run(['bot', 'resume', 'room', '--data', node.path('data')])
   await has(anna, 'a')
@@ -94,9 +94,9 @@ for (const when of ['before', 'while', 'after']) {
     const sent = await anna.send(id, 'regretted')
     await until(isRefused)
     if (when === 'before') await sent.takeBack()
-    const { postAgain } = Groups.prototype
+    const { postAgain } = GroupPosts.prototype
     let unsend
-    t.mock.method(Groups.prototype, 'postAgain', function (draft) {
+    t.mock.method(GroupPosts.prototype, 'postAgain', function (draft) {
       postAgain.call(this, draft)
       if (when === 'while') unsend ??= sent.takeBack()
     })
@@ -231,7 +231,7 @@ test('no group is created while the room bot is removed', async (t) => {
   await assert.rejects(owner.createGroup('Care', ['ab'.repeat(32)]), /is unknown or was erased/)
   await assert.rejects(owner.createGroup('Care', anna.permalink), { code: 'invalid_argument' })
   const { id } = await owner.createGroup('Care', [anna.permalink])
-  await assert.rejects(owner.changeGroup(id, { removes: [anna.permalink] }), /add or remove, not removes/)
+  await assert.rejects(owner.changeGroup(id, { removes: [anna.permalink] }), /add, remove.*not removes/)
   await until(() => anna.groups.length === 1)
   assert.deepEqual(owner.groups, anna.groups)
 })

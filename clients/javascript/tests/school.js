@@ -1,5 +1,6 @@
 // Marked private messages among 30 people at several nodes, a tenth of them in a group. Half way keys are renewed, a first phone is
-// removed and somebody leaves. Fails unless each device has read what it should, and nothing else opens with its keys.
+// removed, the group gets another admin and name, and somebody leaves.
+// Fails unless each device has read what it should, and nothing else opens with its keys.
 //
 //   node school.js MARK COUNT URL…
 import assert from 'node:assert/strict'
@@ -63,6 +64,9 @@ await talk(0, count / 2)
 await laptop.removeDevice(people[1].device)
 await until(() => !people[1].isConnected)
 people[1] = laptop
+await people[0].changeGroup(id, { promote: [people[2].permalink], name: `${mark} renamed` })
+await until(() => people[2].groups[0].admins.length === 2)
+await people[2].changeGroup(id, { demote: [people[0].permalink], name: `${mark} renamed again` })
 await people[29].leaveGroup(id)
 await Promise.all(people.map((me) => me.renewKey()))
 await until(() => people.slice(0, 29).every(({ groups }) => groups[0].members.length === 29))

@@ -1,6 +1,6 @@
 /** A client of Signet: signed messages with a durable inbox. README.md shows how it is used. */
 
-/** docs/privacy.md. required: never plaintext. preferred: plaintext only to a recipient who has never been able to decrypt. off: always plaintext. */
+/** docs/security/privacy.md. required: never plaintext. preferred: plaintext only to a recipient who has never been able to decrypt. off: always plaintext. */
 export type Privacy = 'required' | 'preferred' | 'off'
 
 export interface OpenOptions {
@@ -32,6 +32,10 @@ export interface OpenOptions {
    * browsers. One store is one device: never use copies of it.
    */
   store: string | Store
+  /** In browsers: all tabs and workers that open the store with this option use it together. Give them the same options. */
+  shared?: boolean
+  /** If false, open() fails with `store_damaged` and the reason `missing` instead of creating a new identity. */
+  create?: boolean
   /** What addDevice() of another device has returned: this store becomes one more device of that identity. */
   identity?: string
   /** The public profile, of at most 7,000 bytes. It is published if it differs from the value at the last open. */
@@ -96,6 +100,8 @@ export interface SendOptions {
   text?: string
   onProgress?: (progress: { sent: number, size: number }) => void
   signal?: AbortSignal
+  /** Called once the message is durable in the store, so that it is sent even after a reload. `id` is its id in `outbox`. */
+  onStored?: (id: string) => void
   /** For this message, in place of that of open(). Groups are always private. */
   privacy?: Privacy
   /** What the message is: 'text' for strings, 'data' for bytes, or a word of your own. At most 128 bytes. */
@@ -210,9 +216,42 @@ export interface Group {
   /** What you send to. */
   id: string
   name: string
+  /** Its creator, who need not be an admin or a member any more. */
   owner: string
   members: string[]
   isMember: boolean
+  /** Who can change the group. It is empty if all of them have left or are erased. */
+  admins: string[]
+  /** If there is no admin, the first of these becomes one by calling changeGroup(). */
+  successors: string[]
+  /** The members with a device of release 0.3.0 or earlier, which follows only the changes that the owner has seen. */
+  olderClients: string[]
+}
+
+/** A message that has no outcome yet. */
+export interface Queued {
+  readonly id: string
+  /** A permalink, or the id of a group. */
+  readonly to: string
+  readonly tag: string
+  readonly type: string
+  readonly time: Date
+  readonly text: string
+  readonly file?: { name: string, size: number }
+  /** False once it may have reached a node. */
+  readonly canCancel: boolean
+}
+
+/** A key that can act as your identity. */
+export interface OwnDevice {
+  key: string
+  kind: 'device' | 'invitation' | 'recoveryKey'
+  /** For an invitation, in ms since 1970. */
+  expires?: number
+  /** For a recovery key: whether messages are encrypted to it. */
+  readsHistory?: boolean
+  /** For a recovery key: makeRecoveryKey() on this device has not returned it, and should be called again. */
+  isInterrupted?: boolean
 }
 
 export interface Identity {
@@ -236,6 +275,10 @@ export interface Events {
   clear: (what: { to: string, tag: string, reason: 'bot' | 'no_key' | 'older_cluster' }) => void
   /** Somebody known, or you, has a new device or recovery key. */
   device: (news: { who: string, device: string }) => void
+  /** A device, invitation or recovery key of yours was removed. This and `device` also report your changes from before the listener was added. */
+  deviceRemoved: (news: { who: string, device: string }) => void
+  /** The history, the outbox, the contacts, the groups or the missing messages may have changed, so a view should be drawn again. */
+  change: () => void
   /** This store was behind what it had sent, as after a restore, and has caught up with the cluster. */
   healed: (lane: { to: string }) => void
   signal: (signal: { from: string, device: string, type: string, text: string }) => void
@@ -268,12 +311,18 @@ export class Signet {
   private constructor ()
   /** Loads or makes an identity, and resolves when this device is logged in. */
   static open (options: OpenOptions): Promise<Signet>
+  /** Deletes a store with its keys, history and queued messages. It does not remove the device from its identity. */
+  static deleteStore (store: string | Store): Promise<void>
   /** The permanent address that others send to: 64 hexadecimal digits. */
   readonly permalink: string
   /** Public key of this device. */
   readonly device: string
   /** Number of messages that are not yet accepted or refused. */
   readonly pending: number
+  /** Those messages, oldest first. */
+  readonly outbox: Queued[]
+  /** Takes a message out of the outbox, and refuses it with `aborted`. Resolves with false if it may have been sent. */
+  cancel (id: string): Promise<boolean>
   readonly isConnected: boolean
   /** While true, a dead connection is detected within 30 s; otherwise the client sends no pings. In a page, it follows the visibility unless you set it. */
   inFront: boolean
@@ -302,7 +351,7 @@ export class Signet {
   query (bot: string, name: string, options?: { text?: string, actor?: string }): Promise<string>
   /** Encrypted, delivered only to connected devices, and never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
-  /** erased: nobody had acknowledged it. asked: between messengers, it is deleted automatically; otherwise the recipient gets what askToErase() sends. */
+  /** erased: the nodes had no acknowledgement, although the recipient may just have read it. asked: between messengers, it is deleted automatically; otherwise the recipient gets what askToErase() sends. */
   takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
 
   /** For messengers: the messages of a chat, or of all chats. */
@@ -311,6 +360,8 @@ export class Signet {
   historyPage (chat?: string, page?: { before?: Message, limit?: number }): Promise<Message[]>
   /** Every chat that has a message, with its number of unread messages. */
   chats (): Promise<{ chat: string, unread: number }[]>
+  /** Resolves when the history has everything that is in the inbox now. */
+  catchUp (): Promise<void>
   markRead (message: Pick<Place, 'link'>): void
   readonly contacts: { permalink: string, name: string, isHere: boolean }[]
   /** A name of your own, for all your devices; null removes the contact. */
@@ -318,8 +369,8 @@ export class Signet {
   readonly groups: Group[]
   /** Up to 1,000 people. */
   createGroup (name: string, members?: string[]): Promise<Group>
-  /** For its owner. */
-  changeGroup (id: string, change: { add?: string[], remove?: string[] }): Promise<void>
+  /** For its admins. `promote` and `demote` change who is an admin. */
+  changeGroup (id: string, change: { add?: string[], remove?: string[], promote?: string[], demote?: string[], name?: string }): Promise<void>
   leaveGroup (id: string): Promise<void>
 
   /** Erases on all nodes a message to you, or one of yours that nobody has acknowledged (else `acknowledged`). */
@@ -332,8 +383,16 @@ export class Signet {
   openSigned (signed: string): Promise<Pick<Message, 'from' | 'type' | 'bytes' | 'text' | 'link'> & { to: string }>
   /** Asks the node for an identity, and checks all its versions. */
   lookup (permalink: string): Promise<Identity>
-  /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. */
-  addDevice (): Promise<string>
+  /** The permalink that the node has for the bot of this name. */
+  findBot (name: string): Promise<string | undefined>
+  /** The applicationServerKey for PushManager.subscribe(), or undefined if the cluster sends no pushes. */
+  pushKey (): Promise<string | undefined>
+  /** Registers the PushSubscription through which this device is woken. null deletes it. */
+  setPush (subscription: { endpoint?: string, keys?: Record<string, string> } | null): Promise<void>
+  /** The devices, unused invitations and the recovery key of this identity, oldest first. */
+  listDevices (): Promise<OwnDevice[]>
+  /** Makes an invitation, a secret for one more device: `Signet.open({ identity: invitation, … })` there. It expires after 7 days by default. */
+  addDevice (how?: { expiresInMs?: number }): Promise<string>
   /** A text to write down. With `history`, all messages are also encrypted to it. To replace an existing key, pass it as `replace`. */
   makeRecoveryKey (how?: { history?: boolean, replace?: string }): Promise<string>
   /** Rotates the encryption key now. Otherwise that happens every 30 days. */

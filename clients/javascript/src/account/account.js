@@ -35,6 +35,7 @@ const failedMs = 30000
 /** Changes are collected for this long, and for longer if the snapshot is large. */
 const gatherMs = 200
 const savedBytesPerMs = 20
+const smallBytes = 32768
 /** A snapshot of about a million contacts. */
 const snapshotBytesMax = 128 * 1024 * 1024
 
@@ -47,41 +48,62 @@ const digestOf = (/** @type {object} */ contents) => hex(hash('account', JSON.st
  * sections that this client does not use itself and passes on.
  */
 export class Account {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'closed',
+    'directory',
+    'messenger',
+    'objectKeys',
+    'onTheSide',
+    'readers',
+    'report',
+    'restore',
+    'self',
+    'state',
+    'uploads'
+  ])
+
+  #parts
   #inTurn = inTurn()
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #size = 0
   #reported = ''
   #levelWaitMs = retryMs
   /** The head that the node described last. @type {Head} */
-  #head
-  /** The last connection on which the file of the snapshot was available. @type {Connection} */
+  #head = { revision: 0 }
+  /** The last connection on which the file of the snapshot was available. @type {Connection | undefined} */
   #availableOn
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').Parts<typeof Account.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @returns {{ revision: number, root: string, digest?: string, highest: number, isOutdated?: boolean }} */
   get known() {
-    return this.#device.state.get('account') ?? { revision: 0, root: '', highest: 0 }
+    return this.#parts.state.get('account') ?? { revision: 0, root: '', highest: 0 }
   }
 
   /** Other clients ask the node only when they need to. */
   get isUsed() {
-    const { messenger, objectKeys } = this.#device
+    const { messenger, objectKeys } = this.#parts
     return Boolean(messenger) || this.known.revision > 0 || !objectKeys.isEmpty
   }
 
   /** Saves soon. Without a connection, the next one does. */
   changed() {
-    if (!this.#device.closed) this.#timer ??= setTimeout(() => this.save(), gatherMs + this.#size / savedBytesPerMs)
+    if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), gatherMs + this.#size / savedBytesPerMs)
   }
 
   /** Saves what `changed` has announced. */
   async flush() {
     await (this.#timer ? this.save() : this.#inTurn(async () => {}))
+  }
+
+  /** The same, unless saving after every change would upload too much. */
+  flushIfSmall() {
+    return this.#size < smallBytes && this.flush()
   }
 
   end() {
@@ -96,19 +118,19 @@ export class Account {
 
   /**
    * Never rejects: a failure is reported, and tried again later.
-   * @param {Connection} [connection] @param {string} [without] a device that is about to be removed
+   * @param {Connection | null} [connection] @param {string} [without] a device that is about to be removed
    */
-  async save(connection = this.#device.attachment.connection, without) {
+  async save(connection = this.#parts.attachment.connection, without) {
     this.end()
     if (!connection) return
     const saving = this.#persist(connection, (mayRetry) => this.#write(connection, mayRetry, without)).catch(
       (cause) => {
-        if (!connection.isOver && !this.#device.closed) this.#timer ??= setTimeout(() => this.save(), failedMs)
+        if (!connection.isOver && !this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), failedMs)
         const what = `The account snapshot was not saved, so a recovery would miss recent changes (${cause.code})`
         throw new SignetError(cause.code, what, { cause })
       }
     )
-    await this.#device.onTheSide(connection, saving)
+    await this.#parts.onTheSide(connection, saving)
   }
 
   /** @param {Connection} connection @param {(mayRetry: boolean) => Promise<unknown>} work */
@@ -117,13 +139,13 @@ export class Account {
       for (let tries = 1; ; ++tries) {
         try {
           return await work(tries < readsMax)
-        } catch (error) {
-          if (error.code === 'wrong_format' && this.#device.self.stored.lockKey)
+        } catch (/** @type {any} */ error) {
+          if (error.code === 'wrong_format' && this.#parts.self.stored.lockKey)
             this.#report('is not available, because a node runs an earlier release')
           if (error.code === 'wrong_format' && error.answer) this.#awaitLevel()
           if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
-          await this.#device.attachment.pause(Math.random() * retryMs * tries)
+          await this.#parts.attachment.pause(Math.random() * retryMs * tries)
         }
       }
     })
@@ -132,7 +154,7 @@ export class Account {
   /** This node is upgraded. The feature level rises when the last one is, and that ends no connection. */
   #awaitLevel() {
     this.#levelWaitMs = Math.min(2 * this.#levelWaitMs, failedMs)
-    if (!this.#device.closed) this.#timer ??= setTimeout(() => this.save(), this.#levelWaitMs)
+    if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), this.#levelWaitMs)
   }
 
   /**
@@ -140,11 +162,11 @@ export class Account {
    * @param {Connection} connection @param {boolean} mayRetry whether a lagging node or a missing copy is worth another try
    * @param {Pair} [pair]
    */
-  async #read(connection, mayRetry, pair = this.#device.self.pair) {
-    const { directory, self, state, messenger, objectKeys } = this.#device
+  async #read(connection, mayRetry, pair = this.#parts.self.pair) {
+    const { directory, self, state, messenger, objectKeys, restore } = this.#parts
     /** @type {Head} */
     const head = await connection.ask('account', {})
-    const { revision, root = '', size } = head
+    const { revision, root = '', size = -1 } = head
     if (!Number.isSafeInteger(revision) || (root && !(isHexId(root) && size >= 0 && size <= snapshotBytesMax)))
       throw new SignetError('untrue', 'The node describes the account snapshot incorrectly')
     this.#head = head
@@ -174,8 +196,8 @@ export class Account {
         this.#report('is not encrypted to this device, so its object keys are not saved until another device connects')
       if (mustKeep) return undefined
     }
-    if (revision < this.#floor()) messenger?.repairAfterRestore((isAuthentic && snapshot.contents) || {})
-    else if (revision > 0 && !bytes) messenger?.repairAfterRestore()
+    if (revision < this.#floor()) restore.snapshotIsOutdated((isAuthentic && snapshot.contents) || {})
+    else if (revision > 0 && !bytes) restore.snapshotIsOutdated()
     if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
     // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.
@@ -193,12 +215,12 @@ export class Account {
    * @param {Connection} connection @param {boolean} mayRetry
    */
   async #fetch(get, connection, mayRetry) {
-    const { root, size } = this.#head
+    const { root, size = 0 } = this.#head
     try {
-      const result = await get(connection, { name: '', owner: this.#device.self.permalink, root, size })
+      const result = await get(connection, { name: '', owner: this.#parts.self.permalink, root, size })
       this.#availableOn = connection
       return result
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (mayRetry || !['unavailable', 'wrong_hash'].includes(error.code)) throw error
     }
   }
@@ -210,14 +232,14 @@ export class Account {
 
   /** The highest revision that this device has seen, or that a removal names. */
   #floor() {
-    const { directory, self } = this.#device
+    const { directory, self } = this.#parts
     const named = directory.versions(self.permalink).map(({ cutoff }) => readCutoff(cutoff)?.snapshot.revision ?? 0)
     return Math.max(this.known.highest, ...named.filter((revision) => revision < revisionMax))
   }
 
   /** @param {string} signer @param {Head} head @param {{ devices: string[], cutoff?: Uint8Array }[]} versions */
-  #isAuthentic(signer, { root }, versions) {
-    if (versions.at(-1).devices.includes(signer)) return true
+  #isAuthentic(signer, { root = '' }, versions) {
+    if (versions.at(-1)?.devices.includes(signer)) return true
     if (!versions.some(({ devices }) => devices.includes(signer))) return false
     const cutoff = cutoffOf(versions, signer)
     if (cutoff) return cutoff.snapshot.root === fingerprintOf(root)
@@ -232,21 +254,21 @@ export class Account {
     if (problem === this.#reported) return
     this.#reported = problem
     const error = new SignetError('withheld', `The account snapshot ${problem}`, { reason: 'account' })
-    const report = () => void setTimeout(() => this.#device.report(error))
-    this.#device.attachment.attached().then(report, report)
+    const report = () => void setTimeout(() => this.#parts.report(error))
+    this.#parts.attachment.attached().then(report, report)
   }
 
   /** @param {number} revision @param {string} root @param {string | undefined} digest @param {number} proven */
   #remember(revision, root, digest, proven) {
     const highest = Math.max(this.known.highest, proven)
-    return this.#device.state.save({
+    return this.#parts.state.save({
       account: { revision, root, digest, highest, isOutdated: revision < this.#floor() }
     })
   }
 
   /** Returns whether it was valid. A stolen device must not prevent a recovery by saving one that is not. @param {Record<string, any>} contents */
   #merge({ objects = [], ...sections }) {
-    const { state, objectKeys, messenger } = this.#device
+    const { state, objectKeys, messenger } = this.#parts
     delete sections.devices
     try {
       objectKeys.merge(objects)
@@ -262,7 +284,7 @@ export class Account {
 
   /** @param {Connection} connection @param {boolean} mayRetry @param {string} [without] */
   async #write(connection, mayRetry, without) {
-    const { state, directory, messenger, objectKeys, readers, self, uploads } = this.#device
+    const { state, directory, messenger, objectKeys, readers, self, uploads } = this.#parts
     await readers.refresh(connection, [self.permalink])
     const replaces = await this.#read(connection, mayRetry)
     if (replaces === undefined) return
@@ -281,6 +303,6 @@ export class Account {
     const file = await uploads.upload(connection, bytes)
     await connection.ask('account', { save: file.id, revision, replaces, identity_version: identity.versions })
     this.#availableOn = connection
-    await this.#remember(revision, file.card.root, digestOf(contents), revision)
+    await this.#remember(revision, file.card.root ?? '', digestOf(contents), revision)
   }
 }

@@ -16,27 +16,29 @@ export const strangerKeysMax = 10000
  * has the author and the log index of its first message.
  */
 export class ObjectKeys {
-  #device
+  static uses = /** @type {const} */ (['account', 'clock', 'messenger', 'readers', 'self', 'state'])
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('../parts.js').Parts<typeof ObjectKeys.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {string} object */
   of(object) {
-    return this.#device.state.under(`objectkey/${object}/`).map(([, { secret }]) => unhex(secret))
+    return this.#parts.state.under(`objectkey/${object}/`).map(([, { secret }]) => unhex(secret))
   }
 
   /** The key that this device has used for the same devices, if any. @param {string} object @param {string} audience */
   reusable(object, audience) {
-    const found = this.#device.state.under(`objectkey/${object}/`).find(([, key]) => key.audience === audience)
+    const found = this.#parts.state.under(`objectkey/${object}/`).find(([, key]) => key.audience === audience)
     return found && unhex(found[1].secret)
   }
 
   /** @param {string} object @param {Uint8Array} secret @param {{ audience: string } | { from: string, index: number }} origin */
   keep(object, secret, origin) {
-    const { state, account, clock } = this.#device
+    const { state, account, clock } = this.#parts
     const name = `objectkey/${object}/${nameOfKey(secret)}`
     if (state.get(name)) return
     state.set({ [name]: { secret: hex(secret), checked: clock.times?.cluster ?? 0, ...origin } })
@@ -44,12 +46,12 @@ export class ObjectKeys {
   }
 
   get isEmpty() {
-    return this.#device.state.keysUnder('objectkey/').length === 0
+    return this.#parts.state.keysUnder('objectkey/').length === 0
   }
 
   /** @returns {Row[]} */
   get #rows() {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     return state.under('objectkey/').map(([name, { secret, checked, from, index }]) => {
       const object = name.slice(0, 64)
       return from && from !== self.permalink ? [object, secret, checked, from, index] : [object, secret, checked]
@@ -62,23 +64,27 @@ export class ObjectKeys {
    * @returns {{ rows: Row[], omitted: number }}
    */
   get snapshot() {
-    const { state, messenger } = this.#device
+    const { state, messenger } = this.#parts
     const { contacts } = messenger?.snapshot ?? state.get('account/others') ?? {}
     const known = new Set(Array.isArray(contacts) ? contacts.map((contact) => contact?.name && contact.who) : [])
     const all = this.#rows
-    const ofStrangers = all.filter(([, , , from]) => from && !known.has(from)).sort((a, b) => a[4] - b[4])
+    const ofStrangers = all
+      .filter(([, , , from]) => from && !known.has(from))
+      .sort((a, b) => Number(a[4]) - Number(b[4]))
     const omitted = new Set(ofStrangers.slice(strangerKeysMax))
     return { rows: all.filter((row) => !omitted.has(row)), omitted: omitted.size }
   }
 
   /** @param {Row[]} rows */
   merge(rows) {
-    const { state } = this.#device
+    const { state } = this.#parts
     for (const [object, secret, checked, from, index] of rows.filter((row) => isHexId(row[0]) && isHexId(row[1]))) {
       const name = `objectkey/${object}/${nameOfKey(unhex(secret))}`
       const known = state.get(name)
       // All devices then write the same snapshot.
-      const origin = isHexId(from) && Number.isSafeInteger(index) && (!known || index < known.index) && { from, index }
+      const origin = isHexId(from) &&
+        Number.isSafeInteger(index) &&
+        (!known || Number(index) < known.index) && { from, index }
       if (origin || !(known?.checked >= checked))
         state.set({
           [name]: { ...known, ...origin, secret, checked: known?.checked >= checked ? known.checked : checked }
@@ -91,8 +97,9 @@ export class ObjectKeys {
    * @param {import('../connection.js').Connection} connection
    */
   async prune(connection) {
-    const { state, clock, readers } = this.#device
+    const { state, clock, readers } = this.#parts
     const now = clock.times?.cluster
+    if (now === undefined) return
     const due = this.#rows.filter(([, , checked]) => Math.abs(now - checked) > checkMs)
     for (const permalink of [...new Set(due.map(([object]) => object))].slice(0, checkedAtOnceMax)) {
       const keys = state.under(`objectkey/${permalink}/`)
@@ -100,7 +107,8 @@ export class ObjectKeys {
       for (const [name, key] of keys) {
         const row = `objectkey/${permalink}/${name}`
         if (!(answer instanceof Error)) state.set({ [row]: { ...key, checked: now } })
-        else if (answer['code'] === 'not_found' && now - key.checked > checkMs) state.shred({ [row]: null })
+        else if (Reflect.get(answer, 'code') === 'not_found' && now - key.checked > checkMs)
+          state.shred({ [row]: null })
       }
     }
   }

@@ -8,6 +8,7 @@ export async function fileAt(path, { type = 'application/octet-stream' } = {}) {
   const about = await fs.stat(path)
   if (!about.isFile()) throw wrong(`${path} is not a regular file`)
   const whole = resolve(path)
+  /** @param {number} from @param {number} to */
   async function read(from, to) {
     const file = await fs.open(whole)
     const { buffer, bytesRead } = await file

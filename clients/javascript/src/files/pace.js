@@ -12,6 +12,7 @@ export class Pace {
   #window = 1
   #underWay = 0
   #fastestMs = 0
+  /** @type {{ wanted: number, resolve: (count: number) => void }[]} */
   #waiting = []
   #blocksMax
 
@@ -45,7 +46,7 @@ export class Pace {
       this.#window = Math.max(1, Math.min(this.#window + change, this.#blocksMax))
     }
     while (this.#waiting.length > 0 && this.hasRoom) {
-      const { wanted, resolve } = this.#waiting.shift()
+      const [{ wanted, resolve }] = this.#waiting.splice(0, 1)
       const granted = Math.min(wanted, this.#piece)
       this.#underWay += granted
       resolve(granted)

@@ -50,7 +50,7 @@ export class ReceivedFile {
     const chunks = this.#read(start, Math.min(end, this.size))
     return new ReadableStream({
       pull: (into) => chunks.next().then(({ done, value }) => (done ? into.close() : into.enqueue(value))),
-      cancel: () => void chunks.return().catch(() => {})
+      cancel: () => void chunks.return().catch(() => {}) // The reader wants no further result.
     })
   }
 
@@ -70,7 +70,7 @@ export class ReceivedFile {
     return Object.assign(new URL(connection.url.replace('ws', 'http')), { pathname: path, search: '' }).href
   }
 
-  /** Goes on where it was, on whatever connection there is. */
+  /** Goes on where it was, on whatever connection there is. @param {number} at @param {number} end */
   async *#read(at, end) {
     for (let failures = 0; at < end; ) {
       const attachment = this.#attachment()
@@ -88,7 +88,7 @@ export class ReceivedFile {
           at += wanted.length
           yield wanted
         }
-      } catch (error) {
+      } catch (/** @type {any} */ error) {
         if (!connection.isOver && (!['wrong_hash', 'unavailable'].includes(error.code) || ++failures === triesMax))
           throw error
         attachment.leave(connection)
@@ -130,7 +130,7 @@ async function* blocksOf(connection, tree, next, end) {
       asked.push({ first: next, count, answer })
       next += count
     }
-    const { first, count, answer } = asked.shift()
+    const [{ first, count, answer }] = asked.splice(0, 1)
     const { count: given, bytes } = await answer
     if (!(Number.isInteger(given) && given >= 1 && given <= count))
       throw new SignetError('wrong_hash', 'The node gives other blocks than were asked for')

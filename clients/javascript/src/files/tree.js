@@ -24,6 +24,7 @@ export const blockOf = (/** @type {number} */ chunk) => 2 + chunk + Math.floor(c
 
 /** Of an author it holds the hashes of all chunks, a 512th of the file. Of a reader, one page of them. */
 export class Tree {
+  /** @type {Uint8Array | undefined} */
   #top
   /** @type {Uint8Array[]} */
   #pages = []
@@ -43,6 +44,7 @@ export class Tree {
     return hex(hash('file', unhex(this.card.owner), unhex(this.card.root), number(this.size, 8)))
   }
 
+  /** @param {number} block */
   #sizeOf(block) {
     if (isChunk(block)) return Math.min(chunkBytes, this.size - chunkOf(block) * chunkBytes)
     return (
@@ -51,6 +53,7 @@ export class Tree {
     )
   }
 
+  /** @param {number} block @param {Uint8Array} bytes */
   #holds(block, bytes) {
     const [list, at] =
       block === 0
@@ -58,9 +61,10 @@ export class Tree {
         : isChunk(block)
           ? [this.#pages[pageOf(block)], chunkOf(block) % pageChunks]
           : [this.#top, pageOf(block)]
-    return equal(list.subarray(32 * at, 32 * at + 32), hash('block', bytes))
+    return list !== undefined && equal(list.subarray(32 * at, 32 * at + 32), hash('block', bytes))
   }
 
+  /** @param {Source} source @param {number} first @param {number} end */
   async #chunksOf(source, first, end) {
     const [from, to] = [first, end].map((chunk) => Math.min(chunk * this.plainBytes, this.card.size))
     const plain = new Uint8Array(
@@ -93,11 +97,11 @@ export class Tree {
   async read(source, first, many) {
     const blocks = Array.from({ length: many }, (_, i) => first + i)
     const wanted = blocks.filter(isChunk).map(chunkOf)
-    const chunks = wanted.length > 0 ? await this.#chunksOf(source, wanted[0], wanted.at(-1) + 1) : []
+    const chunks = wanted.length > 0 ? await this.#chunksOf(source, wanted[0], wanted[wanted.length - 1] + 1) : []
     return blocks.map((block) => {
       const bytes = isChunk(block) ? chunks.shift() : block === 0 ? this.#top : this.#pages[pageOf(block)]
       // Another content under the same key and nonce must not leave.
-      if (!this.#holds(block, bytes))
+      if (!bytes || !this.#holds(block, bytes))
         throw new SignetError('file_changed', `${this.card.name} has changed while it was sent`)
       return bytes
     })
@@ -120,7 +124,7 @@ export class Tree {
       else if (!isChunk(block)) this.#pages = Object.assign([], { [pageOf(block)]: join(content) })
       else chunks.push(this.#key ? unlock(this.#key, content, chunkOf(block)) : content)
     }
-    if (chunks.includes(undefined))
+    if (!chunks.every((chunk) => chunk !== undefined))
       throw new SignetError('unreadable', 'A file cannot be decrypted with the key that its author sent', {
         reason: 'damaged'
       })

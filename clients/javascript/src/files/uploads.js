@@ -1,13 +1,16 @@
 import { base64, hash, hex, join, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { attempt, dayMs } from '../values.js'
+import { attempt, cancelledError, dayMs, mayBeUnawaited } from '../values.js'
 import { Tree, chunkBytes, fileBytesMax } from './tree.js'
 
 /**
  * @typedef {import('signet-client').FileSource} Source
  * @typedef {import('../connection.js').Connection} Connection
  * @typedef {{ draft: import('../message.js').Draft, card: import('./tree.js').Card, print: string, place?: string }} Upload
- * @typedef {Pick<import('signet-client').SendOptions, 'onProgress' | 'signal' | 'name' | 'text'>} How
+ * @typedef {Pick<import('signet-client').SendOptions, 'onProgress' | 'signal' | 'name' | 'text'> & { onStored?: () => void, stop?: AbortSignal }} How
+ *
+ * `storing`: the file is being copied into the store. Whoever aborts `stop` reports the outcome.
+ * @typedef {{ upload: Upload, stop: AbortController, isOfEarlierRun: boolean, storing?: Promise<unknown> }} Running
  */
 
 const passing = ['not_leader', 'unknown_outcome', 'not_found', 'io', 'corrupt', 'disk_full']
@@ -20,61 +23,108 @@ const givesWayMs = 200
  * `filekey/PRINT`, since with the same key it is the same file to the cluster.
  */
 export class Uploads {
-  #device
-  #left = []
-  /** The files that are being copied into the store, by id. @type {Map<string, Promise<string | undefined>>} */
-  #storing = new Map()
-  /** The uploads of earlier runs that have not reached the outbox, by id. @type {Map<string, { upload: Upload, stop: AbortController }>} */
-  #earlier = new Map()
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'closed',
+    'events',
+    'outcomes',
+    'queue',
+    'report',
+    'self',
+    'sender',
+    'state',
+    'store'
+  ])
+
+  #parts
+  /** The uploads that have not reached the outbox, by id. @type {Map<string, Running>} */
+  #running = new Map()
+  #hasResumed = false
   #trees = new Map() // print → the last one that is being made of it
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').Parts<typeof Uploads.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   get pending() {
-    return this.#device.state.under('upload/').length + this.#storing.size
+    return this.#running.size
+  }
+
+  /** @returns {import('../queue.js').Waiting[]} */
+  get waiting() {
+    return [...this.#running].map(([id, { upload }]) => ({
+      name: id,
+      ...upload,
+      cancel: (error) => this.#refuse(id, upload, error, true)
+    }))
   }
 
   /** Resolves when the store has each file that the application has passed to send(). */
   whenStored() {
-    return Promise.all(this.#storing.values())
+    return Promise.all([...this.#running.values()].map(({ storing }) => storing))
   }
 
   load() {
-    this.#left = this.#device.state.under('upload/')
-    for (const [id, upload] of this.#left) this.#earlier.set(id, { upload, stop: new AbortController() })
+    for (const [id, upload] of this.#parts.state.under('upload/'))
+      this.#running.set(id, { upload, stop: new AbortController(), isOfEarlierRun: true })
   }
 
   /** Gives up the files to this recipient that an earlier run has left. Returns their drafts. @param {string} to */
   dropEarlier(to) {
-    const dropped = [...this.#earlier].filter(([, { upload, stop }]) => upload.draft.to === to && !stop.signal.aborted)
-    for (const [id, { stop }] of dropped) {
-      stop.abort()
-      this.#device.state.set({ [`upload/${id}`]: null })
-    }
+    const dropped = [...this.#running].filter(
+      ([, { upload, isOfEarlierRun }]) => isOfEarlierRun && upload.draft.to === to
+    )
+    for (const [id, { upload }] of dropped) this.#end(id, upload)
     return dropped.map(([, { upload }]) => upload.draft)
   }
 
-  /** Goes on with what an earlier run has left. */
+  /** Continues with what an earlier run has left. */
   resume() {
-    const { store } = this.#device
-    for (const [id, upload] of this.#left.splice(0)) {
-      const { signal } = this.#earlier.get(id).stop
-      this.#run(id, upload, upload.place && store.findFile(upload.place), { signal }, false).catch(() => {})
+    if (this.#hasResumed) return
+    this.#hasResumed = true
+    for (const [id, { upload, stop, isOfEarlierRun }] of this.#running) {
+      if (isOfEarlierRun)
+        mayBeUnawaited(
+          this.#run(
+            id,
+            upload,
+            upload.place ? this.#parts.store.findFile?.(upload.place) : undefined,
+            { stop: stop.signal },
+            false
+          )
+        )
     }
   }
 
+  /** @param {string} id @param {Upload} upload */
+  #end(id, { place }) {
+    const { state, store } = this.#parts
+    this.#running.get(id)?.stop.abort()
+    this.#running.delete(id)
+    state.set({ [`upload/${id}`]: null })
+    if (place)
+      state.afterWrite(() => store.dropFile?.(place).catch((error) => this.#parts.closed || this.#parts.report(error)))
+  }
+
+  /** @param {string} id @param {Upload} upload @param {Error} error @param {boolean} isAwaited */
+  #refuse(id, upload, error, isAwaited) {
+    const { outcomes, state } = this.#parts
+    const { to, tag, queueId } = upload.draft
+    const report = outcomes.keep({ to, tag, status: 'refused', error }, isAwaited, queueId)
+    this.#end(id, upload)
+    state.afterWrite(report)
+  }
+
   forgetKeys() {
-    const { state } = this.#device
+    const { state } = this.#parts
     for (const [print, { at }] of state.under('filekey/'))
       if (at + dayMs < Date.now()) state.shred({ [`filekey/${print}`]: null })
   }
 
   /** @param {import('../message.js').Draft} draft @param {Source} source @param {How} how */
   async send(draft, source, how) {
-    const { state, store, self } = this.#device
+    const { state, store, self } = this.#parts
     const card = {
       name: String(how.name ?? source.name ?? 'file'),
       size: source.size,
@@ -82,22 +132,23 @@ export class Uploads {
       text: how.text
     }
     const id = hex(random(16))
+    /** @type {Upload} */
+    const upload = { draft, card, print: hex(hash('file', JSON.stringify([source.name, source.size]))) }
     // Without a copy, the file is still sent in this run, and the next run reports it as refused.
-    this.#storing.set(
-      id,
-      store.keepFile?.(id, source).catch(() => undefined)
-    )
-    const place = await this.#storing.get(id)
-    this.#storing.delete(id)
-    const upload = { draft, card, place, print: hex(hash('file', JSON.stringify([source.name, source.size]))) }
-    await state.save({ [`upload/${id}`]: upload })
-    return this.#run(id, upload, source, how, true)
+    const storing = store.keepFile?.(id, source).catch(() => undefined)
+    const stop = new AbortController()
+    this.#running.set(id, { upload, stop, isOfEarlierRun: false, storing })
+    upload.place = await storing
+    if (stop.signal.aborted) this.#end(id, upload)
+    else await state.save({ [`upload/${id}`]: upload })
+    if (upload.place && !stop.signal.aborted) how.onStored?.()
+    return this.#run(id, upload, source, { ...how, stop: stop.signal }, true)
   }
 
   /** Stores bytes as a file without a message. @param {Connection} connection @param {Uint8Array} bytes */
   async upload(connection, bytes) {
     const source = new Blob([/** @type {Uint8Array<ArrayBuffer>} */ (bytes)])
-    const tree = await new Tree({ name: '', size: source.size, owner: this.#device.self.permalink }).grow(
+    const tree = await new Tree({ name: '', size: source.size, owner: this.#parts.self.permalink }).grow(
       source,
       () => {}
     )
@@ -105,67 +156,62 @@ export class Uploads {
     return tree
   }
 
-  /** @param {string} id @param {Upload} upload @param {Source | Promise<Source>} found @param {How} how @param {boolean} isAwaited */
+  /** @param {string} id @param {Upload} upload @param {Source | Promise<Source | undefined> | undefined} found @param {How} how @param {boolean} isAwaited */
   async #run(id, upload, found, how, isAwaited) {
-    const { state, store, events, outcomes } = this.#device
-    const end = () =>
-      state
-        .save({ [`upload/${id}`]: null })
-        .then(() => upload.place && store.dropFile?.(upload.place))
-        .catch(() => {})
+    const { state, events, queue } = this.#parts
     try {
       const source = await Promise.resolve(found).catch(() => undefined)
-      if (!isAwaited) await this.#device.attachment.pause(0) // the application adds its listeners
+      if (!isAwaited) await this.#parts.attachment.pause(0) // the application adds its listeners
       if (source?.size !== upload.card.size)
         throw new SignetError('file_changed', `${upload.card.name} is not there any more, or has changed`)
       const isPrivate = await this.#persist(how, (connection) => this.#judge(connection, upload))
       const tree = await this.#treeOf(upload, source, isPrivate, how)
       await this.#persist(how, (connection) => this.#put(connection, tree, source, how))
       this.#check(how)
-      this.#earlier.delete(id)
-      end()
       const body = base64(join(JSON.stringify(tree.card)))
       const draft = { ...upload.draft, body, file: tree.id, privacy: isPrivate ? 'required' : 'off' }
-      const sending = this.#device.send(draft, !isAwaited)
-      if (!isAwaited) sending.catch((error) => this.#device.closed || events.has('outcome') || events.report(error))
+      const sending = queue.send(draft, !isAwaited)
+      this.#end(id, upload)
+      if (!upload.place && how.onStored) state.afterWrite(how.onStored)
+      if (!isAwaited) sending.catch((error) => this.#parts.closed || events.has('outcome') || events.report(error))
       return sending
-    } catch (error) {
-      if (this.#device.closed) throw this.#device.closed
-      this.#earlier.delete(id)
-      const { to, tag } = upload.draft
-      const isDropped = !isAwaited && how.signal.aborted // the caller of dropEarlier reports it
-      const report = isDropped ? undefined : outcomes.keep({ to, tag, status: 'refused', error }, isAwaited)
-      await end()
-      report?.()
+    } catch (/** @type {any} */ error) {
+      if (this.#parts.closed) throw this.#parts.closed
+      if (!how.stop?.aborted) this.#refuse(id, upload, error, isAwaited)
+      await state.save({})
       throw error
     }
   }
 
   /** @param {How} how */
-  #check({ signal }) {
-    if (this.#device.closed) throw this.#device.closed
-    if (signal?.aborted) throw new SignetError('aborted', 'The upload was cancelled')
+  #check({ signal, stop }) {
+    if (this.#parts.closed) throw this.#parts.closed
+    if (signal?.aborted || stop?.aborted) throw cancelledError()
   }
 
-  /** On one connection after the other, however long that takes. */
+  /**
+   * On one connection after the other, however long that takes.
+   * @param {How} how @param {(connection: Connection) => Promise<any>} work
+   */
   async #persist(how, work) {
-    const { attachment } = this.#device
+    const { attachment } = this.#parts
     for (let failures = 0; ; ) {
       this.#check(how)
       const connection = await attachment.attached(1000).catch(() => null)
+      if (!connection) continue
       try {
-        if (connection) return await work(connection)
-      } catch (error) {
+        return await work(connection)
+      } catch (/** @type {any} */ error) {
         if (!connection.isOver && !passing.includes(error.code)) throw error
         if (error.code === 'not_leader') attachment.leave(connection)
         if (!connection.isOver)
-          this.#device.report(new SignetError('delayed', `The node is not accepting files (${error.code})`))
+          this.#parts.report(new SignetError('delayed', `The node is not accepting files (${error.code})`))
         await attachment.pause(connection.isOver ? 0 : Math.min(retryMs[0] * 2 ** failures++, retryMs[1]))
       }
     }
   }
 
-  /** Before anything is read: whether it fits, and whether it is private. */
+  /** Before anything is read: whether it fits, and whether it is private. @param {Connection} connection @param {Upload} upload */
   async #judge(connection, { draft, card }) {
     const limit =
       connection.packetBytesMax < chunkBytes + 256
@@ -176,14 +222,18 @@ export class Uploads {
         'too_large',
         `${card.name} has ${card.size} bytes, but a file can have at most ${Math.max(limit, 0)} here`
       )
-    return this.#device.sender.wouldBePrivate(connection, draft)
+    return this.#parts.sender.wouldBePrivate(connection, draft)
   }
 
-  /** With the key of the last time if not a byte has changed, else with a new one. One file to many people takes turns here. */
+  /**
+   * With the key of the last time if not a byte has changed, else with a new one. One file to many people takes turns here.
+   * @param {Upload} upload @param {Source} source @param {boolean} isPrivate @param {How} how
+   */
   #treeOf({ card, print }, source, isPrivate, how) {
-    const { state } = this.#device
-    const grow = (key) => new Tree({ ...card, key }).grow(source, () => this.#check(how))
-    if (!isPrivate) return grow()
+    const { state } = this.#parts
+    const grow = (/** @type {string | undefined} */ key) =>
+      new Tree({ ...card, key }).grow(source, () => this.#check(how))
+    if (!isPrivate) return grow(undefined)
     const make = async () => {
       const before = state.get(`filekey/${print}`)
       const same = before && (await grow(before.key))
@@ -199,7 +249,8 @@ export class Uploads {
   /** @param {Connection} connection @param {Tree} tree @param {Source} source @param {How} how */
   async #put(connection, tree, source, how) {
     const { size, root } = tree.card
-    const tell = (blocks) => attempt(() => how.onProgress?.({ sent: Math.floor((size * blocks) / tree.blocks), size }))
+    const tell = (/** @type {number} */ blocks) =>
+      attempt(() => how.onProgress?.({ sent: Math.floor((size * blocks) / tree.blocks), size }))
     for (;;) {
       this.#check(how)
       const { have, stored } = await connection.ask('file', { begin: root, size: tree.size })
@@ -211,7 +262,10 @@ export class Uploads {
     }
   }
 
-  /** Until all has been sent, or the node stands elsewhere than we think. */
+  /**
+   * Until all has been sent, or the node stands elsewhere than we think.
+   * @param {Connection} connection @param {Tree} tree @param {Source} source @param {number} next @param {How} how @param {(blocks: number) => void} tell
+   */
   async #stream(connection, tree, source, next, how, tell) {
     const { up: pace, packetBytesMax } = connection
     const id = tree.id
@@ -225,7 +279,7 @@ export class Uploads {
         pace.done(count)
         throw error
       })
-      await this.#device.sender.whenIdle(givesWayMs)
+      await this.#parts.sender.whenIdle(givesWayMs)
       const began = performance.now()
       next = Math.max(next, first + count)
       last = connection.ask('file', { put: id, first }, ...blocks).then(

@@ -1,48 +1,113 @@
 import { fromStored } from '../message.js'
-import { inTurn, sortable } from '../values.js'
+import { sortable } from '../values.js'
+
+/**
+ * `message`: it is not stored here yet, and the inbox waits for it. `inboxPosition`: it must not be acknowledged yet.
+ * @typedef {{ key: string, message?: import('../message.js').Facts, inboxPosition?: number }} Waiting
+ */
 
 /** An app that never listens reads the history instead. */
 const waitingMax = 10000
+/** Longer than the pause between two calls of `letInboxContinue`. */
+const continueMs = 50
 
 /**
- * Passes messages to the app's listeners. Without a listener, a messenger still reads its inbox. The newest messages then wait in the
- * history for a listener that is added later, under `backlog/POSITION`.
+ * Passes messages to the app's listeners, one at a time. The inbox normally waits for them. It continues without them if there is no
+ * listener, or if the client needs what follows, such as a change of a group. The messages then wait in the history, under
+ * `backlog/POSITION`.
  */
 export class Backlog {
-  #device
-  #inTurn = inTurn()
-  /** The keys of the rows, oldest first. @type {string[]} */
-  #waiting
+  static uses = /** @type {const} */ ([
+    'events',
+    'history',
+    'inbox',
+    'isClosing',
+    'proposals',
+    'receiver',
+    'report',
+    'state'
+  ])
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.#waiting = device.state.under('backlog/').map(([position]) => `backlog/${position}`)
+  #parts
+  /** Oldest first. @type {Waiting[]} */
+  #waiting
+  /** @type {Promise<void> | undefined} */
+  #draining
+  #continuesUntil = 0
+  #releaseInbox = () => {}
+
+  /** @param {import('../parts.js').MessengerParts<typeof Backlog.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.#waiting = parts.state.under('backlog/').map(([position]) => ({ key: `backlog/${position}` }))
   }
 
-  /** @param {import('../message.js').Facts} kept */
-  hand(kept) {
-    const { events, receiver, state } = this.#device
-    return this.#inTurn(async () => {
-      await this.#drain()
-      if (events.has('message')) return receiver.hand(kept)
-      const key = `backlog/${sortable(kept.position)}`
-      if (!state.get(key)) this.#waiting.push(key)
-      state.set({ [key]: kept.link, ...(this.#waiting.length > waitingMax && { [this.#waiting.shift()]: null }) })
-    })
+  /** The last position of the inbox before those that wait for a running handler. */
+  get handledMax() {
+    return (this.#waiting.find(({ inboxPosition }) => inboxPosition)?.inboxPosition ?? Infinity) - 1
+  }
+
+  /** @param {import('../message.js').Facts} message */
+  async hand(message) {
+    const { state, events, inbox, proposals } = this.#parts
+    const key = `backlog/${sortable(message.position)}`
+    if (state.get(key)) return
+    /** @type {Waiting} */
+    const waiting = { key, message, inboxPosition: events.has('message') ? inbox.begun : undefined }
+    this.#waiting.push(waiting)
+    this.resume()
+    if (this.#draining && performance.now() > this.#continuesUntil && !proposals.isAwaited) {
+      await new Promise((resolve, reject) => {
+        this.#releaseInbox = () => resolve(null)
+        this.#draining?.then(resolve, reject)
+      })
+    }
+    if (this.#waiting.at(-1) !== waiting) return
+    waiting.message = undefined
+    state.set({ [key]: message.link })
+    if (!this.#draining && this.#waiting.length > waitingMax) this.#removeFirst()
+  }
+
+  letInboxContinue() {
+    this.#continuesUntil = performance.now() + continueMs
+    this.#releaseInbox()
   }
 
   /** There may be a listener now. */
   resume() {
-    if (this.#waiting.length > 0) this.#inTurn(() => this.#drain()).catch(() => {}) // the client is closing
+    if (this.#draining || this.#waiting.length === 0 || !this.#parts.events.has('message')) return
+    this.#draining = this.#drain()
+    this.#draining.catch((error) => this.#parts.isClosing || this.#parts.report(error))
+  }
+
+  /** Resolves when no handler is running. */
+  async whenIdle() {
+    await Promise.allSettled([this.#draining])
   }
 
   async #drain() {
-    const { events, receiver, state, messenger } = this.#device
-    while (this.#waiting.length > 0 && events.has('message')) {
-      const stored = await messenger.history.find(state.get(this.#waiting[0]))
-      if (stored) await receiver.hand(fromStored(stored))
-      state.set({ [this.#waiting.shift()]: null })
+    const { events, history, state, receiver, inbox } = this.#parts
+    await null // A listener is not called from inside on().
+    try {
+      while (this.#waiting.length > 0 && events.has('message')) {
+        const [{ key, message }] = this.#waiting
+        const next = message ?? (await history.find(state.get(key)).then((stored) => stored && fromStored(stored)))
+        if (next) await receiver.hand(next)
+        this.#removeFirst()
+      }
+      // Without a listener, the history is all that the application gets.
+      for (const waiting of this.#waiting) waiting.inboxPosition = undefined
+      inbox.acknowledgeMore()
+    } finally {
+      this.#draining = undefined
     }
+  }
+
+  #removeFirst() {
+    const { state, inbox } = this.#parts
+    const [{ key, message }] = this.#waiting.splice(0, 1)
+    if (message) return
+    state.set({ [key]: null })
+    inbox.acknowledgeMore()
   }
 }

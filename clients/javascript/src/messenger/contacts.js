@@ -7,13 +7,27 @@ const nameLengthMax = 1000
 
 /** Names of one's own for others, under `contact/PERMALINK`; and which of them are here. */
 export class Contacts {
-  #device
+  static uses = /** @type {const} */ ([
+    'account',
+    'attachment',
+    'closed',
+    'emit',
+    'messenger',
+    'onTheSide',
+    'options',
+    'readers',
+    'signals',
+    'state'
+  ])
+
+  #parts
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #heard = new Map() // device → {who, at}
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').MessengerParts<typeof Contacts.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   end() {
@@ -21,7 +35,7 @@ export class Contacts {
   }
 
   get all() {
-    return this.#device.state
+    return this.#parts.state
       .under('contact/')
       .filter(([, { name }]) => name !== null)
       .map(([permalink, { name }]) => ({ permalink, name, isHere: this.#isHere(permalink) }))
@@ -29,7 +43,7 @@ export class Contacts {
 
   /** @param {string} who @param {string | null} name */
   async set(who, name) {
-    const { state, messenger, closed } = this.#device
+    const { state, messenger, closed } = this.#parts
     if (closed) throw closed
     if (name !== null && (typeof name !== 'string' || name.length > nameLengthMax))
       throw wrong(`A name has at most ${nameLengthMax} characters; null removes the contact`)
@@ -41,26 +55,27 @@ export class Contacts {
 
   /** The later one counts. @param {{ who: string, name: string | null, time: number }} contact */
   merge({ who, name, time }) {
-    const { state } = this.#device
+    const { state } = this.#parts
     if (!isHexId(who) || !(time > (state.get(`contact/${who}`)?.time ?? 0))) return
     state.set({ [`contact/${who}`]: { who, name, time } })
-    this.#device.account.changed()
-    this.#device.emit('contact', { permalink: who, name })
+    this.#parts.account.changed()
+    this.#parts.emit('contact', { permalink: who, name })
     this.#say(name === null ? 'away' : 'hello', [who])
   }
 
   /** Finds new devices of contacts, and tells them that we are here. @param {import('../connection.js').Connection} connection */
   greet(connection) {
-    this.#device.onTheSide(
+    this.#parts.onTheSide(
       connection,
-      this.#device.readers.refresh(
+      this.#parts.readers.refresh(
         connection,
         this.all.map(({ permalink }) => permalink)
       )
     )
-    if (this.#device.options.presence) this.#stay('hello')
+    if (this.#parts.options.presence) this.#stay('hello')
   }
 
+  /** @param {string} word */
   #stay(word) {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#stay('here'), presenceMs)
@@ -70,13 +85,15 @@ export class Contacts {
   }
 
   async sayGoodbye() {
-    await Promise.race([this.#say('away'), this.#device.attachment.pause(goodbyeMsMax)])
+    await Promise.race([this.#say('away'), this.#parts.attachment.pause(goodbyeMsMax)])
   }
 
+  /** @param {string} word */
   async #say(word, people = this.all.map(({ permalink }) => permalink)) {
-    if (this.#device.options.presence) await this.#device.signals.send(people, presenceType, word)
+    if (this.#parts.options.presence) await this.#parts.signals.send(people, presenceType, word)
   }
 
+  /** @param {string} permalink */
   #isHere(permalink) {
     return [...this.#heard.values()].some(({ who }) => who === permalink)
   }
@@ -84,13 +101,13 @@ export class Contacts {
   /** @param {string} who @param {string} device @param {string} word */
   hear(who, device, word) {
     if (
-      !this.#device.options.presence ||
-      (word !== 'away' && typeof this.#device.state.get(`contact/${who}`)?.name !== 'string')
+      !this.#parts.options.presence ||
+      (word !== 'away' && typeof this.#parts.state.get(`contact/${who}`)?.name !== 'string')
     )
       return
     const was = this.#isHere(who)
     word === 'away' ? this.#heard.delete(device) : this.#heard.set(device, { who, at: Date.now() })
     if (word === 'hello') this.#say('here', [who])
-    if (was !== this.#isHere(who)) this.#device.emit('presence', { permalink: who, isHere: !was })
+    if (was !== this.#isHere(who)) this.#parts.emit('presence', { permalink: who, isHere: !was })
   }
 }

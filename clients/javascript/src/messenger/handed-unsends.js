@@ -9,49 +9,51 @@ import { isHexId } from '../values.js'
  * Durable: `handedUntil`, a time that no message in a handover exceeds; and `handedUnsend/LINK`.
  */
 export class HandedUnsends {
-  #device
+  static uses = /** @type {const} */ (['account', 'state'])
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('../parts.js').MessengerParts<typeof HandedUnsends.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @returns {number} */
   get #until() {
-    return this.#device.state.get('handedUntil') ?? 0
+    return this.#parts.state.get('handedUntil') ?? 0
   }
 
   /** The section of the account snapshot. @returns {{ unsent?: [until: number, links: string[]] }} */
   get section() {
-    const links = this.#device.state.under('handedUnsend/').map(([link]) => link)
+    const links = this.#parts.state.under('handedUnsend/').map(([link]) => link)
     return this.#until > 0 ? { unsent: [this.#until, links.sort()] } : {}
   }
 
   /** @param {[until?: number, links?: string[]]} section */
   merge([until = 0, links = []]) {
-    if (Number.isFinite(until) && until > this.#until) this.#device.state.set({ handedUntil: until })
+    if (Number.isFinite(until) && until > this.#until) this.#parts.state.set({ handedUntil: until })
     for (const link of links.filter(isHexId)) this.#add(link)
   }
 
   /** A handover includes this message. @param {Facts} message */
   noteHanded({ time }) {
-    if (time > this.#until) this.#device.state.set({ handedUntil: Math.max(time, Date.now()) })
+    if (time > this.#until) this.#parts.state.set({ handedUntil: Math.max(time, Date.now()) })
   }
 
   /** A message of the history was unsent. @param {Facts} message */
   noteUnsent({ time, link }) {
     if (time > this.#until) return
     this.#add(link)
-    this.#device.account.changed()
+    this.#parts.account.changed()
   }
 
   /** @param {string} link */
   has(link) {
-    return this.#device.state.get(`handedUnsend/${link}`) !== undefined
+    return this.#parts.state.get(`handedUnsend/${link}`) !== undefined
   }
 
   /** @param {string} link */
   #add(link) {
-    if (!this.has(link)) this.#device.state.set({ [`handedUnsend/${link}`]: true })
+    if (!this.has(link)) this.#parts.state.set({ [`handedUnsend/${link}`]: true })
   }
 }

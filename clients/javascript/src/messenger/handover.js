@@ -2,16 +2,16 @@
 import { base64, hash, hex, join, unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { fromStored } from '../message.js'
-import { attempt, dayMs, fingerprintOf, textOf } from '../values.js'
+import { attempt, dayMs, fingerprintOf, sortable, textOf, unique } from '../values.js'
 import { isExpired } from './history-order.js'
 
 /** @typedef {[prefix: string, key: string, value: any]} Row */
 
-const prefixes = ['chain/', 'readers/', 'contact/', 'group/', 'groupkey/', 'post/', 'held/', 'missing/']
+const prefixes = ['chain/', 'readers/', 'contact/', 'charter/', 'group/', 'groupkey/', 'post/', 'held/', 'missing/']
 const partBytes = 160000
 const lifeMs = 30 * dayMs
 const lineFeed = 10
-const retryMs = 1000
+const linksMax = 1000
 
 const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('handover', part)))
 
@@ -19,124 +19,138 @@ const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('han
  * What a new device gets from an old one, as private notes through their inbox. The parts form one JSON array with a row on each line,
  * so neither side holds more than a part in memory.
  *
- * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `repeatHandover`, the
- * recovery key whose handover is deferred, or was lost in a restore; and `recoveryParts`, the digests of the parts for the recovery key, which the account
+ * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `handoverLinks`;
+ * `repeatHandover`, the
+ * recovery key whose handover was lost in a restore; and `recoveryParts`, the digests of the parts for the recovery key, which the account
  * snapshot carries because their sender may be removed before they are read.
  */
 export class Handover {
-  #device
+  static uses = /** @type {const} */ ([
+    'account',
+    'charters',
+    'clock',
+    'contacts',
+    'directory',
+    'emit',
+    'history',
+    'inbox',
+    'isClosing',
+    'messenger',
+    'missing',
+    'posts',
+    'report',
+    'rosters',
+    'self',
+    'sender',
+    'state',
+    'unsends'
+  ])
+
+  #parts
   #isRepeating = false
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').MessengerParts<typeof Handover.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @returns {[] | [identityVersion: number, digests: string[], time?: number]} */
   get recoveryParts() {
-    return this.#device.state.get('recoveryParts') ?? []
+    return this.#parts.state.get('recoveryParts') ?? []
   }
 
   /** The position of the inbox up to which this device has neither read the posts nor been handed a record of them. */
   get skipped() {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     return (state.get('isHandedOver') ? state.get('post/skipped') : self.stored.joined?.handed) ?? 0
   }
 
-  /** The later ones count. @param {[] | [number, string[], number?]} parts */
-  mergeRecoveryParts(parts) {
+  /** The later ones count. @param {[] | [number, string[], number?]} recoveryParts */
+  mergeRecoveryParts(recoveryParts) {
+    const [otherVersion = 0, , otherTime = 0] = recoveryParts
     const [version = 0, , time = 0] = this.recoveryParts
-    if (parts[0] > version || (parts[0] === version && parts[2] > time))
-      this.#device.state.set({ recoveryParts: parts })
+    if (otherVersion > version || (otherVersion === version && otherTime > time))
+      this.#parts.state.set({ recoveryParts })
   }
 
-  /** Waits until the history is complete. `isRead` is false if a message handler, which may be the caller, prevents that. */
-  async #readInbox() {
-    const { messenger } = this.#device
-    for (;;) {
-      const connection = await this.#device.confirmed()
-      const isRead = await messenger.catchUp(connection).catch((error) => {
-        if (!connection.isOver) throw error
-      })
-      if (!connection.isOver) return { connection, isRead }
-    }
+  /** The newest parts for invitations. Their recipient erases them, which other devices must not report as a loss. @returns {string[]} */
+  get links() {
+    return this.#parts.state.peek('handoverLinks') ?? []
   }
 
-  /** Call it before a new key is published. Nobody else can read the history that is still on its way to this device. */
-  async prepare() {
-    const { inbox, receiver, self, state } = this.#device
-    receiver.noteCall()
-    const { connection, isRead } = await this.#readInbox()
-    const { old, expectsHistory } = self.stored.joined ?? {}
-    if (!isRead && (inbox.handled < old || (expectsHistory && !state.get('isHandedOver')))) {
-      throw new SignetError('delayed', 'This device has not received all of its history yet, so nothing was changed', {
-        advice: 'Call this again when no message handler is running.'
-      })
-    }
-    return connection
+  /** @param {string[]} links each a time and a fingerprint */
+  mergeLinks(links) {
+    const all = unique([...this.links, ...links.map(String)])
+      .sort()
+      .slice(-linksMax)
+    if (all.join() !== this.links.join()) this.#parts.state.set({ handoverLinks: all })
+  }
+
+  /** @param {string} link */
+  isPart(link) {
+    return this.links.some((each) => each.endsWith(fingerprintOf(link)))
   }
 
   /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} paper */
   async giveToRecoveryKey(paper) {
-    if ((await this.#readInbox()).isRead) return void (await this.give(paper, true))
-    await this.requestRepeat(paper)
-    this.#repeatIfRequested()
+    await this.#parts.messenger.readInbox()
+    await this.give(paper, true)
   }
 
   /** Stores the history for this recovery key again, once the inbox has been read to its end. @param {string} paper */
   requestRepeat(paper) {
-    return this.#device.state.save({ repeatHandover: paper })
+    return this.#parts.state.save({ repeatHandover: paper })
   }
 
   /** After a failure, it is tried again when the inbox has next been read to its end. */
   async #repeatIfRequested() {
-    const { attachment, state, directory, self } = this.#device
+    const { state, directory, self, messenger } = this.#parts
     if (!state.get('repeatHandover') || this.#isRepeating) return
     this.#isRepeating = true
     try {
       for (let paper; (paper = state.get('repeatHandover')); ) {
-        while (!(await this.#readInbox()).isRead) await attachment.pause(retryMs)
+        await messenger.readInbox()
         if (paper === directory.known(self.permalink).paper) await this.give(paper, true)
         if (paper === state.get('repeatHandover')) await state.save({ repeatHandover: null })
       }
-    } catch (error) {
-      if (!this.#device.isClosing) this.#device.report(error)
+    } catch (/** @type {any} */ error) {
+      if (!this.#parts.isClosing) this.#parts.report(error)
     }
     this.#isRepeating = false
   }
 
   /** @param {boolean} isForPaper @returns {AsyncGenerator<Row>} */
   async *#rows(isForPaper) {
-    const { state, messenger } = this.#device
+    const { state, history } = this.#parts
     yield* prefixes.flatMap((prefix) =>
       state.under(prefix).map(([key, value]) => /** @type {Row} */ ([prefix, key, value]))
     )
     // The other device begins to count restores at zero.
-    const { count } = messenger.history.restores.tally
-    for await (const { restores = 0, ...stored } of messenger.history.all()) {
+    const { count } = history.restores.tally
+    for await (const { restores = 0, ...stored } of history.all()) {
       // A handover for a recovery key never expires, so it only names the messages that do.
       if (isForPaper && stored.expires) {
         const { link, from, chat, index, time, expires } = stored
         yield ['expiring/', link, { link, from, chat, index, time, expires }]
         continue
       }
-      messenger.history.handedUnsends.noteHanded(stored)
+      history.handedUnsends.noteHanded(stored)
       yield ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
     }
   }
 
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
   async give(to, isForPaper = false) {
-    const { account, clock, directory, inbox, messenger, sender, self } = this.#device
+    const { account, clock, directory, inbox, messenger, sender, self } = this.#parts
     const { handled } = inbox
     const expires = isForPaper ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifeMs
+    /** @type {string[]} */
     const digests = []
-    const send = (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
+    const send = async (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
       const part = digests.push(digestOf(bytes)) - 1
-      return sender.note(self.permalink, { what: 'handover', for: to, part, parts: part + (isLast ? 1 : 2) }, bytes, {
-        expires,
-        forDevice: to
-      })
+      const note = { what: 'handover', for: to, part, parts: part + (isLast ? 1 : 2) }
+      const { link } = await sender.note(self.permalink, note, bytes, { expires, forDevice: to })
+      if (expires) this.mergeLinks([`${sortable(expires)} ${fingerprintOf(link)}`])
     }
     let lines = [join('[\n')]
     let size = 0
@@ -144,7 +158,7 @@ export class Handover {
     for await (const row of this.#rows(isForPaper)) {
       lines.push(join(separator + JSON.stringify(row) + '\n'))
       separator = ','
-      for (size += lines.at(-1).length; size > partBytes; size = lines[0].length) {
+      for (size += lines[lines.length - 1].length; size > partBytes; size = lines[0].length) {
         const bytes = join(...lines)
         lines = [bytes.subarray(partBytes)]
         await send(bytes.subarray(0, partBytes), false)
@@ -161,7 +175,7 @@ export class Handover {
 
   /** @param {any} note @param {Uint8Array} bytes @param {import('../message.js').Facts} facts */
   async take(note, bytes, { index, link, expires, fromRemovedDevice }) {
-    const { state, self, client, messenger } = this.#device
+    const { state, self, posts, unsends } = this.#parts
     if (note.for !== self.stored.joined?.as || state.get('isHandedOver')) return
     const pieces = state.under('handover/')
     const before = state.get('handoverProgress') ?? { next: pieces.length, isWhole: true, isProven: true }
@@ -186,14 +200,14 @@ export class Handover {
     })
     if (isLast) this.#finish(progress)
     await state.save({})
-    if (expires) await client.erase({ index, link }).catch(() => {}) // else it ends by itself
-    if (isLast) await messenger.posts.release()
-    if (isLast) this.#device.emit('history')
+    if (expires) await unsends.erase({ index, link }).catch(() => {}) // If this fails, the part expires.
+    if (isLast) await posts.release()
+    if (isLast) this.#parts.emit('history')
   }
 
   /** The inbox has been read to its end, so what has not arrived has expired or was deleted. */
   caughtUp() {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     if (!state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress')))
       this.#finish({ isWhole: false, isProven: false })
     this.#repeatIfRequested()
@@ -201,13 +215,13 @@ export class Handover {
 
   /** @param {{ isWhole: boolean, isProven: boolean }} progress */
   #finish({ isWhole, isProven }) {
-    const { state } = this.#device
+    const { state } = this.#parts
     if (!(isWhole && isProven) && this.skipped > 0) state.set({ 'post/skipped': this.skipped })
     const pieces = state.under('handover/').map(([key]) => [`handover/${key}`, null])
     state.set({ ...Object.fromEntries(pieces), handoverProgress: null, isHandedOver: true })
     const what =
       'The history for this device is incomplete, because the nodes no longer have all of it; invite the device again'
-    if (!isWhole) this.#device.report(new SignetError('withheld', what, { reason: 'history' }))
+    if (!isWhole) this.#parts.report(new SignetError('withheld', what, { reason: 'history' }))
   }
 
   /** Returns whether it could be read. A client of 0.2.0 writes all rows on one line. @param {string} line @param {boolean} isProven */
@@ -221,23 +235,25 @@ export class Handover {
 
   /** Of a removed device only what grants nothing is taken, and its messages are flagged. @param {Row} row @param {boolean} isProven */
   async #takeRow([prefix, key, value], isProven) {
-    const { state, messenger } = this.#device
+    const { state, history, contacts, rosters, charters } = this.#parts
     const standing = state.get(prefix + key)
     if (prefix === 'history/') {
       const { restores = 0, ...row } = value
-      await messenger.history.add(fromStored(isProven ? row : { ...row, fromRemovedDevice: true }), restores)
-      this.#device.missing.remove(value)
+      await history.add(fromStored(isProven ? row : { ...row, fromRemovedDevice: true }), restores)
+      this.#parts.missing.remove(value)
     } else if (prefix === 'expiring/') {
-      if (!isExpired(value, this.#device.clock) && !(await messenger.history.find(key)))
-        this.#device.missing.add(value, 'sent_before_joining', value.chat)
+      if (!isExpired(value, this.#parts.clock) && !(await history.find(key)))
+        this.#parts.missing.add(value, 'sent_before_joining', value.chat)
     } else if (prefix === 'groupkey/') {
       state.set({ [prefix + key]: standing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
     } else if (!isProven) {
       if (prefix === 'missing/') state.set({ [prefix + key]: value })
     } else if (prefix === 'contact/') {
-      messenger.contacts.merge(value)
+      contacts.merge(value)
+    } else if (prefix === 'charter/') {
+      charters.merge(key, value)
     } else if (prefix === 'group/') {
-      messenger.groups.rosters.merge(key, value)
+      rosters.merge(key, value)
     } else if (prefix === 'readers/') {
       const wasPrivate = value.wasPrivate || standing?.wasPrivate
       state.set({ [prefix + key]: { ...(standing ?? value), wasPrivate, at: 0 } })

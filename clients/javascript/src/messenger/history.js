@@ -1,11 +1,12 @@
 import { SignetError } from '../errors.js'
 import { Message, fromStored, toStored } from '../message.js'
+import { notLoaded } from '../parts.js'
 import { dayMs, isHexId, wrong } from '../values.js'
 import { HandedUnsends } from './handed-unsends.js'
 import { isExpired, orderOf } from './history-order.js'
 import { IndexedRows } from './indexed-rows.js'
 import { MemoryRows } from './memory-rows.js'
-import { Restores } from './restores.js'
+import { Restores } from '../restore/restores.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -23,31 +24,48 @@ const copySearchRows = 1000
  * Durable, besides the messages: `repeat/LINK`, the earlier link under which this device has a post that was sent again.
  */
 export class History {
-  #device
+  static uses = /** @type {const} */ ([
+    'client',
+    'clock',
+    'closed',
+    'create',
+    'emit',
+    'heldFiles',
+    'options',
+    'report',
+    'self',
+    'state',
+    'stop',
+    'store',
+    'unsends'
+  ])
+
+  #parts
   /** @type {MemoryRows | IndexedRows} */
-  #rows
+  #rows = notLoaded
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #nextExpiry = Infinity
   #isClosed = false
   #hasSwept = false
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.restores = new Restores(device.state)
-    this.handedUnsends = new HandedUnsends(device)
+  /** @param {import('../parts.js').MessengerParts<typeof History.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.restores = new Restores(parts.state)
+    this.handedUnsends = parts.create(HandedUnsends)
   }
 
   async load() {
-    const { state, clock, options } = this.#device
-    const { openIndex } = /** @type {any} */ (this.#device.store)
+    const { state, clock, options } = this.#parts
+    const { openIndex } = /** @type {any} */ (this.#parts.store)
     const isPaged = state.get('historyIndex') !== undefined
     if (isPaged && !options.pagedHistory)
       throw wrong('This store has a paged history; open it with pagedHistory: true and use historyPage()')
     if (isPaged && !openIndex)
       throw new SignetError('store_damaged', 'This is a copy of a paged store that lacks its history index')
     if (options.pagedHistory && openIndex) {
-      const rows = new IndexedRows(state, clock, await openIndex(), (error) => this.#device.stop(error))
+      const rows = new IndexedRows(state, clock, await openIndex(), (error) => this.#parts.stop(error))
       this.#rows = rows
       if (this.#isClosed) await rows.close() // The client stopped while the index was opening, so `load` rejects.
       await rows.load()
@@ -84,7 +102,7 @@ export class History {
    * @param {Facts} post @param {string[]} earlier links that its author has named
    */
   async noteRepeat({ link, from }, earlier) {
-    const { state } = this.#device
+    const { state } = this.#parts
     for (const each of earlier.filter((named) => named !== link)) {
       if (state.get(`back/${each}${from}`)) return true
       if ((await this.find(each))?.from !== from) continue
@@ -114,14 +132,20 @@ export class History {
    * @returns {Promise<Facts | undefined>}
    */
   add(facts, restores = this.restores.tally.count) {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     return this.withRow(facts.link, (known) => {
       if (state.get(`back/${facts.link}${facts.from}`)) return void this.#eraseAtNodes(facts)
-      if (isExpired(facts, this.#device.clock) || this.handedUnsends.has(facts.link)) return undefined
+      if (isExpired(facts, this.#parts.clock) || this.handedUnsends.has(facts.link)) return undefined
       const chat = facts.group ?? (facts.from === self.permalink ? facts.to : facts.from)
       const { marks = [] } = state.get(`early/${facts.link}`) ?? {}
       const period = restores !== 0 && !known && { restores }
-      const stored = { marks: marks.filter(({ from }) => from === chat), ...toStored(facts), chat, ...period, ...known }
+      const stored = {
+        marks: marks.filter((/** @type {import('signet-client').Mark} */ { from }) => from === chat),
+        ...toStored(facts),
+        chat,
+        ...period,
+        ...known
+      }
       this.put(stored)
       this.restores.noteAdded(stored)
       this.#wakeAt(facts.expires)
@@ -136,7 +160,7 @@ export class History {
 
   /** In the order of the cluster. @param {string} [chat] @returns {any[]} */
   of(chat) {
-    if (this.#device.options.pagedHistory || this.#rows instanceof IndexedRows)
+    if (this.#parts.options.pagedHistory || this.#rows instanceof IndexedRows)
       throw wrong('history() is not available with pagedHistory; use await historyPage()')
     return this.#toMessages(this.#rows.of(chat))
   }
@@ -157,18 +181,18 @@ export class History {
 
   /** @returns {Promise<{ chat: string, unread: number }[]>} */
   async chats() {
-    if (this.#nextExpiry <= this.#device.clock.reached) await this.#sweep()
+    if (this.#nextExpiry <= this.#parts.clock.reached) await this.#sweep()
     return this.#rows.chats()
   }
 
   /** @param {Facts[]} rows @returns {any[]} */
   #toMessages(rows) {
-    return rows.map((stored) => new Message(this.#device, fromStored(stored)))
+    return rows.map((stored) => new Message(this.#parts, fromStored(stored)))
   }
 
   /** @param {string} from @param {string} named the link of the message, or of its repetition */
   takeBack(from, named) {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     const link = state.get(`repeat/${named}`) ?? named
     return this.withRow(link, (stored) => {
       for (const each of [named, link]) state.set({ [`back/${each}${from}`]: { expires: Date.now() + rememberedMs } })
@@ -182,35 +206,35 @@ export class History {
 
   /** The outbox keeps a message, and the note about it for our other devices, until the cluster has proved that it stored them. */
   #shredOutboxCopies(/** @type {Facts} */ { time }) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const ids = ['out/', 'answered/'].flatMap((prefix) => state.under(prefix)).filter(([, row]) => row.time >= time)
     state.shredOnDelete(ids.map(([id]) => `answered/${id}`))
   }
 
-  /** Erases the copy in our own inbox. If that fails, the ciphertext stays until retention deletes it. */
+  /** Erases the copy in our own inbox. */
   #eraseAtNodes(/** @type {any} */ facts) {
-    const place = facts.to === this.#device.self.permalink ? facts : facts.copy
-    if (place) this.#device.client.erase(place).catch(() => {})
+    const place = facts.to === this.#parts.self.permalink ? facts : facts.copy
+    if (place) this.#parts.unsends.eraseLater(place)
   }
 
   #delete(/** @type {Facts} */ stored, /** @type {string} */ reason) {
     const { link, chat } = stored
     this.#rows.delete(stored)
-    this.#device.state.shred({ [`aside/${link}`]: null })
-    this.#device.heldFiles?.release(link)
-    this.#device.emit('deleted', { link, chat, reason })
+    this.#parts.state.shred({ [`aside/${link}`]: null })
+    this.#parts.heldFiles?.release(link)
+    this.#parts.emit('deleted', { link, chat, reason })
   }
 
   #wakeAt(/** @type {number} */ time) {
     if (!(time < this.#nextExpiry) || this.#isClosed) return
     this.#nextExpiry = time
     clearTimeout(this.#timer)
-    const sweep = () => this.#sweep().catch((error) => this.#device.closed || this.#device.report(error))
-    this.#timer = setTimeout(sweep, Math.max(0, Math.min(time - this.#device.clock.reached, dayMs)))
+    const sweep = () => this.#sweep().catch((error) => this.#parts.closed || this.#parts.report(error))
+    this.#timer = setTimeout(sweep, Math.max(0, Math.min(time - this.#parts.clock.reached, dayMs)))
   }
 
   async #sweep() {
-    const { state, clock } = this.#device
+    const { state, clock } = this.#parts
     this.#hasSwept = true
     this.#nextExpiry = Infinity
     this.#wakeAt(clock.reached + dayMs)

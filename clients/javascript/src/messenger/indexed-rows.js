@@ -30,6 +30,7 @@ export class IndexedRows {
   /** Keys of the state that have not moved to the index yet. @type {Set<string>} */
   #waiting
   #waitingBytes = 0
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #isClosed = false
 
@@ -154,7 +155,7 @@ export class IndexedRows {
     for (let after = ''; ; ) {
       const rows = await this.#read(() => this.#index.after(after, readRowsMax))
       if (rows.length === 0) return
-      after = orderOf(rows.at(-1))
+      after = orderOf(rows[rows.length - 1])
       yield* rows.filter((row) => !isExpired(row, this.#clock))
     }
   }
@@ -162,6 +163,7 @@ export class IndexedRows {
   /** @param {string | undefined} chat @param {string | undefined} before an order @param {number} limit */
   page(chat, before, limit) {
     return this.#read(async () => {
+      /** @type {Facts[]} */
       let newestFirst = []
       while (newestFirst.length < limit) {
         const rows = await this.#index.before(chat, before, Math.min(limit - newestFirst.length, batchRowsMax))

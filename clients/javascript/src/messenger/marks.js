@@ -2,7 +2,7 @@ import { dayMs, inParts, isHexId } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
-const kinds = ['delivered', 'read']
+const kinds = /** @type {const} */ (['delivered', 'read'])
 /** Marks of this time leave as one note. */
 const gatherMs = 200
 const linksMax = 1000
@@ -10,13 +10,29 @@ const earlyMax = 10000
 
 /** Delivered and read. Those that have not left yet stand under `mark/TO/KIND/LINK`. */
 export class Marks {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'closed',
+    'emit',
+    'history',
+    'messenger',
+    'options',
+    'readers',
+    'report',
+    'rosters',
+    'self',
+    'sender',
+    'state'
+  ])
+
+  #parts
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #early = 0
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').MessengerParts<typeof Marks.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   end() {
@@ -25,32 +41,29 @@ export class Marks {
 
   /** @param {string} link */
   read(link) {
-    const {
-      messenger: { history },
-      self
-    } = this.#device
+    const { history, self } = this.#parts
     const marking = history.withRow(link, (stored) => {
       if (!stored || stored.isRead) return
       history.put({ ...stored, isRead: true })
       this.note(stored, 'read')
       this.#gather(self.permalink, 'read', link)
     })
-    marking.catch((error) => this.#device.closed || this.#device.report(error))
+    marking.catch((error) => this.#parts.closed || this.#parts.report(error))
   }
 
   /** For its author. @param {Facts} message @param {string} kind */
   note({ from, link, group, private: isPrivate }, kind) {
     const {
       options: { marks = true },
-      messenger
-    } = this.#device
-    if (marks && isPrivate && (!group || messenger.groups.closeCircle(group).includes(from)))
-      this.#gather(from, kind, link)
+      rosters
+    } = this.#parts
+    if (marks && isPrivate && (!group || rosters.closeCircle(group).includes(from))) this.#gather(from, kind, link)
   }
 
+  /** @param {string} to @param {string} kind @param {string} link */
   #gather(to, kind, link) {
-    this.#device.state.set({ [`mark/${to}/${kind}/${link}`]: true })
-    if (this.#device.closed) return
+    this.#parts.state.set({ [`mark/${to}/${kind}/${link}`]: true })
+    if (this.#parts.closed) return
     this.#timer ??= setTimeout(() => this.flush(), gatherMs)
   }
 
@@ -62,7 +75,7 @@ export class Marks {
       sender,
       messenger,
       self
-    } = this.#device
+    } = this.#parts
     clearTimeout(this.#timer)
     this.#timer = undefined
     const people = [...new Set(state.under('mark/').map(([key]) => key.slice(0, 64)))]
@@ -70,7 +83,7 @@ export class Marks {
       people.length === 0 ||
       !connection ||
       !(await readers.refresh(connection, people).catch(() => null)) ||
-      this.#device.closed
+      this.#parts.closed
     )
       return
     for (const to of people) {
@@ -93,19 +106,15 @@ export class Marks {
 
   /** @param {any} note @param {Facts} by */
   async take(note, { from, device }) {
-    const { history } = this.#device.messenger
     for (const kind of kinds) {
       for (const link of [note[kind]].flat().filter(isHexId))
-        await history.withRow(link, (stored) => this.#takeOne(link, stored, { from, device, kind }))
+        await this.#parts.history.withRow(link, (stored) => this.#takeOne(link, stored, { from, device, kind }))
     }
   }
 
+  /** @param {string} link @param {Facts | undefined} stored @param {import('signet-client').Mark} mark */
   #takeOne(link, stored, mark) {
-    const {
-      state,
-      self,
-      messenger: { history, groups }
-    } = this.#device
+    const { state, self, history, rosters } = this.#parts
     if (!stored) {
       // it may have overtaken the outcome, or the note of the device that sent it
       if (++this.#early < earlyMax)
@@ -119,12 +128,17 @@ export class Marks {
     }
     const isReader =
       stored.from === self.permalink &&
-      (stored.group ? groups.closeCircle(stored.group) : [stored.to]).includes(mark.from)
+      (stored.group ? rosters.closeCircle(stored.group) : [stored.to]).includes(mark.from)
     if (mark.from === self.permalink && mark.kind === 'read' && !stored.isRead) stored.isRead = true
-    else if (isReader && !stored.marks.some(({ device, kind }) => device === mark.device && kind === mark.kind))
+    else if (
+      isReader &&
+      !stored.marks.some(
+        (/** @type {import('signet-client').Mark} */ { device, kind }) => device === mark.device && kind === mark.kind
+      )
+    )
       stored.marks.push(mark)
     else return
     history.put(stored)
-    this.#device.emit('mark', { link, chat: stored.chat, ...mark })
+    this.#parts.emit('mark', { link, chat: stored.chat, ...mark })
   }
 }

@@ -1,18 +1,27 @@
 import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
 import { fileType } from '../files/tree.js'
+import { Charters } from '../groups/charters.js'
+import { GroupKeys } from '../groups/group-keys.js'
+import { GroupNotes } from '../groups/group-notes.js'
+import { GroupPosts } from '../groups/group-posts.js'
+import { GroupSync } from '../groups/group-sync.js'
+import { Proposals } from '../groups/proposals.js'
+import { Rooms } from '../groups/rooms.js'
+import { Rosters } from '../groups/rosters.js'
+import { Unannounced } from '../groups/unannounced.js'
 import { Message } from '../message.js'
-import { attempt, isHexId, readLine } from '../values.js'
+import { isHexId, mayBeUnawaited, readLine } from '../values.js'
 import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
-import { Groups } from './groups.js'
+import { Groups } from '../groups/groups.js'
 import { Handover } from './handover.js'
 import { History } from './history.js'
-import { LateMembers } from './late-members.js'
+import { LateMembers } from '../groups/late-members.js'
 import { Marks } from './marks.js'
 import { OwnCopies } from './own-copies.js'
-import { Posts } from './posts.js'
-import { Unconfirmed } from './unconfirmed.js'
+import { Posts } from '../groups/posts.js'
+import { Unconfirmed } from '../groups/unconfirmed.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -27,66 +36,85 @@ function ignoreIfNoReader(error) {
 
 /** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
 export class Messenger {
-  #device
+  static uses = /** @type {const} */ ([
+    'account',
+    'attachment',
+    'client',
+    'clock',
+    'confirmed',
+    'create',
+    'directory',
+    'emit',
+    'heldFiles',
+    'inbox',
+    'keyRequests',
+    'onTheSide',
+    'options',
+    'readers',
+    'self',
+    'sender',
+    'state',
+    'unsends'
+  ])
+
+  #parts
   #hasMissedMessages = false
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.history = new History(device)
-    this.marks = new Marks(device)
-    this.ownCopies = new OwnCopies(device)
-    this.contacts = new Contacts(device)
-    this.groups = new Groups(device)
-    this.posts = new Posts(device)
-    this.unconfirmed = new Unconfirmed(device)
-    this.lateMembers = new LateMembers(device)
-    this.handover = new Handover(device)
-    this.backlog = new Backlog(device)
+  /** @param {import('../parts.js').MessengerParts<typeof Messenger.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.history = parts.create(History)
+    this.marks = parts.create(Marks)
+    this.ownCopies = parts.create(OwnCopies)
+    this.contacts = parts.create(Contacts)
+    this.rosters = parts.create(Rosters)
+    this.groupKeys = parts.create(GroupKeys)
+    this.groups = parts.create(Groups)
+    this.charters = parts.create(Charters)
+    this.proposals = parts.create(Proposals)
+    this.rooms = parts.create(Rooms)
+    this.groupNotes = parts.create(GroupNotes)
+    this.groupPosts = parts.create(GroupPosts)
+    this.groupSync = parts.create(GroupSync)
+    this.unannounced = parts.create(Unannounced)
+    this.posts = parts.create(Posts)
+    this.unconfirmed = parts.create(Unconfirmed)
+    this.lateMembers = parts.create(LateMembers)
+    this.handover = parts.create(Handover)
+    this.backlog = parts.create(Backlog)
   }
 
   /** The sections that a messenger adds to the account snapshot. */
   get snapshot() {
-    const { state } = this.#device
+    const { state } = this.#parts
+    const groups = this.rosters.rows
     return {
       contacts: state.under('contact/').map(([, contact]) => contact),
-      groups: this.groups.rosters.rows,
+      groups,
+      charters: groups.filter(([id]) => this.charters.versionOf(id) > 0).map(([id]) => [id, this.charters.rowOf(id)]),
+      handoverLinks: this.handover.links,
       recoveryParts: this.handover.recoveryParts,
       ...this.history.handedUnsends.section
     }
   }
 
   /** Returns the sections that it does not know. @param {Record<string, any>} sections */
-  mergeSnapshot({ contacts = [], groups = [], recoveryParts = [], unsent = [], ...others }) {
+  mergeSnapshot({
+    contacts = [],
+    groups = [],
+    charters = [],
+    handoverLinks = [],
+    recoveryParts = [],
+    unsent = [],
+    ...others
+  }) {
     for (const contact of contacts) this.contacts.merge(contact)
-    for (const [id, roster] of groups) this.groups.rosters.merge(id, roster)
+    this.handover.mergeLinks(handoverLinks)
+    for (const [id, row] of charters) this.charters.merge(id, row)
+    for (const [id, roster] of groups) this.rosters.merge(id, roster)
     this.handover.mergeRecoveryParts(recoveryParts)
     this.history.handedUnsends.merge(unsent)
     return others
-  }
-
-  /**
-   * The snapshot was outdated or lost, so the cluster may have been restored from a backup.
-   * @param {Record<string, any>} [outdated] the sections of an outdated snapshot; none if it cannot be read
-   */
-  repairAfterRestore(outdated) {
-    const rosters = attempt(() => new Map(outdated.groups))
-    for (const { id, owner } of this.groups.rosters.all) {
-      if (owner !== this.#device.self.permalink) continue
-      if (outdated) this.lateMembers.begin(id, rosters?.get(id)?.counts)
-      this.groups.requestRepair(id)
-    }
-    for (const [id] of this.groups.rosters.rows) this.groups.repeatLostLeave(id, rosters?.get(id)?.counts)
-    this.tellOwn({ what: 'account' })
-  }
-
-  /** Notices a restore that has rolled back only what this device has sent. @param {import('../connection.js').Connection} connection */
-  async checkLastSent(connection) {
-    const { restores } = this.history
-    const before = restores.tally
-    if (!before.lastSent) return
-    const tails = await this.#device.readers.refresh(connection, [], [before.lastSent.to])
-    if (tails.get(before.lastSent.to)?.n < before.lastSent.n) restores.noteRollback(before)
   }
 
   /** A message was deleted before it was delivered. It may have changed a group. */
@@ -98,43 +126,55 @@ export class Messenger {
   caughtUp(time) {
     this.posts.askForEarlierKeys() // before an incomplete handover counts as finished
     this.handover.caughtUp()
-    this.posts.finishRecheck()
     this.unconfirmed.dropExpired()
-    for (const { id } of this.#hasMissedMessages ? this.groups.rosters.all : []) this.groups.askOwner(id)
+    this.proposals.resume()
+    this.charters.watchAdmins()
+    this.groupSync.introduceDevice()
+    for (const { id } of this.#hasMissedMessages ? this.rosters.all : []) this.groupSync.ask(id)
     this.#hasMissedMessages = false
-    if (time) this.groups.keys.forget(time)
+    if (time) this.groupKeys.forget(time)
   }
 
   /** @param {import('../connection.js').Connection} connection */
   begin(connection) {
     this.marks.flush()
-    this.groups.flush()
+    this.groupPosts.flush()
     this.contacts.greet(connection)
     this.lateMembers.checkResentPosts(connection)
   }
 
   /** @param {Error} error */
   end(error) {
-    for (const part of [this.marks, this.contacts, this.groups]) part.end(error)
+    for (const part of [this.marks, this.contacts, this.groupPosts, this.proposals]) part.end(error)
   }
 
   /**
-   * Waits until what is in the inbox now has been read. Resolves with false if the connection ends first, or a handler may be waiting.
+   * Waits until what is in the inbox now has been read, or the connection has ended. It never waits for a message handler, which may be
+   * the caller.
    * @param {import('../connection.js').Connection} connection
    */
   async catchUp(connection) {
-    const { readers, inbox, receiver, attachment } = this.#device
+    const { readers, inbox, attachment } = this.#parts
     await readers.refresh(connection, [])
-    const isBehind = (/** @type {number} */ end) =>
-      receiver.isHolding ? inbox.begun < end : inbox.handled < end || inbox.isUnconfirmed
     const end = readers.inboxEnd
-    while (isBehind(end) && !receiver.mayBeWaiting && !connection.isOver) await attachment.pause(10)
-    return !isBehind(end)
+    while ((inbox.handled < end || inbox.isUnconfirmed) && !connection.isOver) {
+      this.backlog.letInboxContinue()
+      await attachment.pause(10)
+    }
+  }
+
+  /** The same on one connection after the other. Resolves with the one on which the inbox was read. */
+  async readInbox() {
+    for (;;) {
+      const connection = await this.#parts.confirmed()
+      await this.#parts.onTheSide(connection, this.catchUp(connection))
+      if (!connection.isOver) return connection
+    }
   }
 
   /** A note to our other devices, if there are any. @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
   tellOwn(fields, bytes, more) {
-    const { self, directory, sender } = this.#device
+    const { self, directory, sender } = this.#parts
     if (directory.known(self.permalink).devices.length > 1) return sender.note(self.permalink, fields, bytes, more)
   }
 
@@ -142,7 +182,7 @@ export class Messenger {
   async accepted(draft, { link, index, n }) {
     const { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet } = draft
     if (group) this.unconfirmed.add(draft, { link, index, n })
-    const { permalink, key } = this.#device.self
+    const { permalink, key } = this.#parts.self
     if (isQuiet || group || to === permalink) return
     this.history.restores.noteSent(to, n)
     const message = {
@@ -163,27 +203,28 @@ export class Messenger {
     this.ownCopies.send(message, unbase64(body))
   }
 
+  /** @param {Facts} facts */
   async #keepOwn(facts, holdsFile = false) {
     const isNew = !(await this.history.find(facts.link))
     const kept = await this.history.add({ ...facts, isRead: true })
-    if (kept && holdsFile) this.#device.heldFiles.hold(facts)
-    if (kept && isNew) this.#device.emit('sent', new Message(this.#device, kept))
+    if (kept && holdsFile) this.#parts.heldFiles.hold(facts)
+    if (kept && isNew) this.#parts.emit('sent', new Message(this.#parts, kept))
   }
 
   /** Resolves once the notes are queued. `answered` resolves when the cluster has them, and rejects if it refuses one. @param {Facts} sent */
   async takeBack({ to, link, group }) {
-    const { sender, self } = this.#device
+    const { sender, self } = this.#parts
     const note = { what: 'back', link }
-    const notes = group ? [this.groups.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
+    const notes = group ? [this.groupPosts.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
     const answered = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
-    answered.catch(() => {}) // The caller may fail before it waits for this.
+    mayBeUnawaited(answered) // The caller may fail before it waits for this.
     await this.history.takeBack(self.permalink, link)
     return { answered }
   }
 
   /** The nodes have erased a message. If it is ours, the devices that have read it delete their copies. @param {string} link */
   async deleteCopies(link) {
-    const { permalink } = this.#device.self
+    const { permalink } = this.#parts.self
     const { from, to, group } = (await this.history.find(link)) ?? {}
     if (from !== permalink || to === permalink || group) return
     const { answered } = await this.takeBack({ to, link })
@@ -192,21 +233,21 @@ export class Messenger {
 
   /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
   async take(facts, standing) {
-    const { self, clock } = this.#device
+    const { self, clock } = this.#parts
     const { position, index, link } = facts
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
-    if (await this.unconfirmed.takeRefusal(facts)) return
+    if ((await this.unconfirmed.takeRefusal(facts)) || (await this.rooms.takeRefusal(facts))) return
     const isOwnPost = facts.group && facts.from === self.permalink
     const isOld = position <= (self.stored.joined?.old ?? 0)
-    const isUnacknowledged = this.#device.heldFiles.isUnacknowledged(facts)
+    const isUnacknowledged = this.#parts.heldFiles.isUnacknowledged(facts)
     const isNewFile = isUnacknowledged && facts.type === fileType && !(isOwnPost && facts.device === self.key)
-    if (isNewFile) await this.#device.heldFiles.refreshRule()
+    if (isNewFile) await this.#parts.heldFiles.refreshRule()
     if (isOwnPost) return this.#keepOwn(facts, isNewFile)
     const kept = await this.history.add({ ...facts, isRead: isOld })
-    if (!kept && facts.expires <= clock.reached) this.#device.emit('gone', { position, index, link })
+    if (!kept && facts.expires <= clock.reached) this.#parts.emit('gone', { position, index, link })
     if (!kept) return
     if (!isOld) this.marks.note(kept, 'delivered')
-    if (isNewFile) this.#device.heldFiles.hold(facts)
+    if (isNewFile) this.#parts.heldFiles.hold(facts)
     await this.backlog.hand(kept)
   }
 
@@ -214,21 +255,21 @@ export class Messenger {
   async #takeNote(facts, standing) {
     const { fields: note, bytes } = readLine(facts.bytes)
     const { from, device } = facts
-    const isOwn = from === this.#device.self.permalink
+    const isOwn = from === this.#parts.self.permalink
     if (isOwn && isHexId(note.message?.link)) {
       if (note.what === 'sent') await this.#keepOwn(this.ownCopies.read(note, bytes, facts))
       if (note.what === 'uncopied') await this.ownCopies.takeUncopied(note, facts)
     }
-    await this.groups.takeNote(note, bytes, facts, standing)
+    await this.groupNotes.takeNote(note, bytes, facts, standing)
     if (note.what === 'handover' && isOwn) await this.handover.take(note, bytes, facts)
     // Only the node says that such a note precedes the removal of its device.
     if (standing === 'unknown') return
-    if (note.what === 'account' && isOwn) this.#device.account.changed()
+    if (note.what === 'account' && isOwn) this.#parts.account.changed()
     if (note.what === 'post') await this.posts.takeForwarded(note, bytes, facts)
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) {
-      this.#device.keyRequests.drop(note.link, from)
-      if (isOwn && device !== this.#device.self.key) await this.#device.unsends.followOtherDevice(note.link, facts)
+      this.#parts.keyRequests.drop(note.link, from)
+      if (isOwn && device !== this.#parts.self.key) await this.#parts.unsends.followOtherDevice(note.link, facts)
       await this.history.takeBack(from, note.link)
     }
     if (note.what === 'contact' && isOwn) this.contacts.merge(note)

@@ -7,39 +7,41 @@ import { isHexId, readLine } from '../values.js'
 
 /** The copies of a sent message for the author's other devices. A copy is a little larger than its message, so it can be too large. */
 export class OwnCopies {
-  #device
+  static uses = /** @type {const} */ (['clock', 'closed', 'history', 'messenger', 'missing', 'report'])
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('../parts.js').MessengerParts<typeof OwnCopies.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {Partial<Facts>} message @param {Uint8Array} bytes */
   send(message, bytes) {
-    const { clock, messenger } = this.#device
+    const { clock, messenger } = this.#parts
     const { expires } = message
     // The end has passed if the message has waited for long, and then there is nothing to tell.
     if (expires <= clock.reached) return
     try {
       messenger.tellOwn({ what: 'sent', message }, bytes, { expires })
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       if (error.code === 'too_large') this.#announceMissing(message)
-      else this.#device.report(error)
+      else this.#parts.report(error)
     }
   }
 
   /** A control message was refused, as one can be once it is encrypted. @param {import('../message.js').Draft} draft @param {SignetError} error */
   noteRefusal({ body }, { code }) {
     const note = code === 'too_large' && readLine(unbase64(body)).fields
-    if (note?.what === 'sent' && !this.#device.closed) this.#announceMissing(note.message)
+    if (note?.what === 'sent' && !this.#parts.closed) this.#announceMissing(note.message)
   }
 
   /** @param {Partial<Facts>} message */
   #announceMissing({ to, link, index, time, expires }) {
-    this.#device.messenger.tellOwn({ what: 'uncopied', message: { to, link, index, time } }, undefined, { expires })
+    this.#parts.messenger.tellOwn({ what: 'uncopied', message: { to, link, index, time } }, undefined, { expires })
     const what = 'A message was accepted, but its copy for the other devices of its author is too large'
     const advice = 'Those devices list it as missing. Send content of this size as a file.'
-    this.#device.report(new SignetError('too_large', what, { to, link, advice }))
+    this.#parts.report(new SignetError('too_large', what, { to, link, advice }))
   }
 
   /** Returns the message that a `sent` note of this identity holds. @param {any} note @param {Uint8Array} bytes @param {Facts} facts */
@@ -52,8 +54,8 @@ export class OwnCopies {
 
   /** @param {any} note of this identity @param {Facts} facts */
   async takeUncopied({ message: { to, link, index, time } }, facts) {
-    const { messenger, missing } = this.#device
-    if (!isHexId(to) || ![index, time].every(Number.isSafeInteger) || (await messenger.history.find(link))) return
+    const { missing, history } = this.#parts
+    if (!isHexId(to) || ![index, time].every(Number.isSafeInteger) || (await history.find(link))) return
     missing.add({ ...facts, link, index, time }, 'too_large', to)
   }
 }

@@ -1,4 +1,5 @@
 // Checks what must survive every device: the device list, contacts, groups, objects and files.
+import { days } from './calendar.js'
 import { circumstancesOf } from './delivery.js'
 import { fileContentsOf } from './message-steps.js'
 import { lacksSnapshot } from './mixed.js'
@@ -24,7 +25,7 @@ export function checkContacts(world, { name, person, app, marks }) {
  * The code and the text of a finding, or undefined if the device shows the group correctly.
  * @param {import('./model.js').Model} model @param {Device} device @param {import('./model.js').Group} group
  */
-function differenceIn(model, { name, person, app }, group) {
+function differenceIn(model, { name, person, app, isCurrent }, group) {
   const shown = app.use((client) => client.groups).find(({ id }) => id === group.id)
   const members = model.membersOf(group)
   if (!members.includes(person)) return shown && ['group-kept', `${name} still shows ${group.name}`]
@@ -33,8 +34,25 @@ function differenceIn(model, { name, person, app }, group) {
     model.livingPeople.filter((each) => shown.members.includes(each.permalink)).map((each) => each.name)
   )
   const expected = listOf(members.map((each) => each.name))
-  if (names === expected && shown.owner === group.owner.permalink) return undefined
-  return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
+  if (names !== expected || shown.owner !== group.owner.permalink)
+    return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
+  const hasAdmins = members.every((each) => shown.admins?.includes(each.permalink) === group.admins.has(each))
+  // A device that cannot decrypt a title, or distrusts the removed device that has sent it, has to ask an admin.
+  const mayAskLater =
+    model.dayOf(model.now) < days.at(-1) &&
+    model.devices.some(
+      ({ origin, state, restoredAt }) => origin === 'recovered' || state === 'removed' || restoredAt >= 0
+    )
+  // So does a device that continues where a client of 0.3.0 has read.
+  const canTell = (who) => model.devicesOf(who).some((each) => each.isCurrent && each.state === 'usable')
+  const followsOlderClient =
+    (model.dayOf(model.now) < days.at(-1) || !canTell(group.owner)) &&
+    model.devicesOf(person).some((each) => !each.isCurrent)
+  // A client of 0.3.0 knows only the first title, so it cannot repeat a later one that retention has deleted.
+  const mayBeLost = model.retention && ![...group.admins].some(canTell)
+  if (isCurrent && !followsOlderClient && !(hasAdmins && (shown.name === group.title || mayAskLater || mayBeLost)))
+    return ['admins-differ', `${name} has ${hasAdmins ? 'another title' : 'other admins'} in ${group.name}`]
+  return undefined
 }
 
 /** @param {World} world @param {Device} device */

@@ -41,10 +41,18 @@ export async function wake(world, devices) {
 export async function act(world, device, text, action, { mayHurry = false } = {}) {
   const hurries = mayHurry && !device.app.client && !device.isOld && world.random.chance(0.6)
   if (!hurries) await wake(world, [device])
-  await world.step(`${device.name} ${hurries ? 'connects and at once ' : ''}${text}`, async () => {
-    await world.open(device)
-    await device.app.use(action)
-  })
+  const isSlow = hurries && device.isCurrent && world.random.chance(0.5)
+  if (isSlow) {
+    device.app.blockHandler()
+    world.count('slow handlers')
+  }
+  await world.step(
+    `${device.name} ${hurries ? `connects${isSlow ? ' with a slow handler' : ''} and at once ` : ''}${text}`,
+    async () => {
+      await world.open(device)
+      await device.app.use(action)
+    }
+  )
 }
 
 /**

@@ -24,6 +24,8 @@ export class App {
    * @type {{ key: string, day: number, localDay: number }[]}
    */
   announced = []
+  releaseHandler = () => {}
+  #handling
   #world
   #library
   /** @type {Set<{ isRequest: boolean }>} */
@@ -64,7 +66,7 @@ export class App {
   }
 
   #listen(client) {
-    client.on('message', () => {})
+    client.on('message', () => this.#handling)
     client.on('gone', (gone) => this.gone.push(gone))
     client.on('error', (error) => this.errors.push(error))
     client.on('outcome', (outcome) => this.#world.model.noteOutcome(outcome))
@@ -78,6 +80,7 @@ export class App {
   }
 
   async close() {
+    this.releaseHandler()
     const { client } = this
     this.client = undefined
     this.#crash = undefined
@@ -87,6 +90,18 @@ export class App {
   /** Makes a later write of the store fail, either before or after it has become durable. */
   crashAfter(/** @type {number} */ writes, /** @type {boolean} */ isDurable) {
     this.#crash = { writesLeft: writes, isDurable }
+  }
+
+  /** Returns whether the crash has happened. */
+  cancelCrash() {
+    const hasCrashed = this.#crash.writesLeft < 0
+    this.#crash = undefined
+    return hasCrashed
+  }
+
+  /** The message handler does not return until `releaseHandler` is called. */
+  blockHandler() {
+    this.#handling = new Promise((resolve) => (this.releaseHandler = () => resolve(null)))
   }
 
   async #write(changes) {

@@ -1,6 +1,9 @@
 // Steps in the life of devices and people. A step returns false if it is not possible today.
 import { act, pickDevice, wake } from './actors.js'
+import { dayMs } from './calendar.js'
 import { heldBy } from './delivery.js'
+import { prepareErasure } from './group-steps.js'
+import { interruptible } from './interruptions.js'
 import { lacksSnapshot } from './mixed.js'
 import { isLateInvitation } from './rules.js'
 
@@ -35,21 +38,39 @@ export async function makeRecoveryKey(world) {
   const device = pickDevice(world, ({ person }) => !person.recoveryKey)
   if (!device) return false
   const hasHistory = world.random.chance(0.5)
-  await act(world, device, `makes a recovery key ${hasHistory ? 'with' : 'without'} history`, async (client) => {
+  await act(world, device, `makes a recovery key ${hasHistory ? 'with' : 'without'} history`, async () => {
     // A recovery key is never rotated, so it is not given disappearing messages from the past.
     const history = new Set(
       hasHistory ? [...heldBy(world, device).keys()].filter((each) => each.expiresDay === Infinity) : []
     )
-    const text = await client.makeRecoveryKey({ history: hasHistory })
+    const text = await interruptible(
+      world,
+      device,
+      'makeRecoveryKey',
+      (client) => client.makeRecoveryKey({ history: hasHistory }),
+      { writesMax: 16 }
+    )
     device.person.recoveryKey = { text, hasHistory, madeAt: world.model.now, history }
   })
+}
+
+/** Only a crash right after the last write leaves an invitation, which then expires. @param {World} world @param {Device} inviter */
+async function removeUnreturned(world, { app, person }) {
+  for (const { key, expires } of await app.client.listDevices())
+    if (expires > 0 && !listed(world, person).some((each) => each.key === key)) await app.client.removeDevice(key)
 }
 
 /** @param {World} world @param {Device} inviter @param {Partial<Device>} fields */
 async function addInvitation(world, inviter, fields) {
   const { person, app } = inviter
   const inherited = new Set(heldBy(world, inviter).keys())
-  const invitation = await app.client.addDevice()
+  const invitation = await interruptible(
+    world,
+    inviter,
+    'addDevice',
+    (client) => client.addDevice({ expiresInMs: 1000 * dayMs }),
+    { writesMax: 20, resultOf: () => removeUnreturned(world, inviter) }
+  )
   const key = (await app.client.lookup(person.permalink)).devices.at(-1)
   const { isDegraded } = inviter
   return world.addDevice(person, 'invited', { state: 'invited', invitation, key, inherited, isDegraded, ...fields })
@@ -75,7 +96,9 @@ export async function useInvitations(world) {
       const isLate = isLateInvitation(model, device)
       device.marks.add(isLate ? 'late-invitation' : 'invited')
       device.isDegraded ||= isLate && lacksSnapshot(model, device)
-      await world.open(device, { identity: device.invitation })
+      await interruptible(world, device, 'open', () => world.open(device, { identity: device.invitation }), {
+        writesMax: 30
+      })
     })
   }
 }
@@ -101,7 +124,8 @@ export async function lose(world) {
 /** @param {World} world @param {Device} remover @param {Device} device */
 async function removeWith(world, remover, device) {
   await device.app.close()
-  await remover.app.use((client) => client.removeDevice(device.key))
+  const resultOf = async (client) => !(await client.lookup(client.permalink)).devices.includes(device.key)
+  await interruptible(world, remover, 'removeDevice', (client) => client.removeDevice(device.key), { resultOf })
   world.model.remove(device)
 }
 
@@ -145,7 +169,9 @@ async function recoverPerson(world, person) {
     const device = world.addDevice(person, 'recovered', { recoveryKey, inherited: recoveryKey.history })
     device.marks.add(recoveryKey.hasHistory ? 'recovered-with-history' : 'recovered')
     device.isDegraded = lacksSnapshot(model, device)
-    await world.open(device, { recoveryKey: recoveryKey.text })
+    await interruptible(world, device, 'open', () => world.open(device, { recoveryKey: recoveryKey.text }), {
+      writesMax: 30
+    })
     if (isFull) model.remove(before[0])
     for (const each of lost) await removeWith(world, device, each)
   })
@@ -244,6 +270,7 @@ export async function erasePerson(world) {
   const { model, random } = world
   if (model.livingPeople.length < model.people.length || world.day < 30) return false
   const person = random.pick(model.people)
+  const afterErasure = await prepareErasure(world, person)
   await world.step(`${person.name} is erased`, async () => {
     for (const device of listed(world, person)) {
       await device.app.close()
@@ -252,4 +279,5 @@ export async function erasePerson(world) {
     await world.server.erase(person.permalink)
     person.erasedAt = model.now
   })
+  await afterErasure()
 }

@@ -84,7 +84,15 @@ export async function loadClient(directory) {
     const { signingKey, bodies } = capnp.decode(schema.batch, bytes)
     return bodies.map((body) => ({ ...envelope.readBody(body), signingKey }))
   }
-  return { Signet, readBatch, readingPair: crypto.readingPair, openBox: box.openBox, nameOfKey: box.nameOfKey }
+  const hasSnapshots = 'missing' in Signet.prototype // Both came with release 0.3.0.
+  return {
+    Signet,
+    hasSnapshots,
+    readBatch,
+    readingPair: crypto.readingPair,
+    openBox: box.openBox,
+    nameOfKey: box.nameOfKey
+  }
 }
 
 /** @typedef {Awaited<ReturnType<typeof loadClient>>} Library */

@@ -1,8 +1,9 @@
-// Steps that send messages and change contacts and groups. A step returns false if it is not possible today.
+// Steps that send messages and change contacts. A step returns false if it is not possible today.
 import { File } from 'node:buffer'
 import { act, awaitGroup, pickDevice, pickOther, wake } from './actors.js'
 import { dayMs } from './calendar.js'
-import { groupsWithDeletedChanges } from './rules.js'
+import { knows } from './group-steps.js'
+import { interruptible } from './interruptions.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -11,12 +12,7 @@ import { groupsWithDeletedChanges } from './rules.js'
  * @typedef {Pick<Message, 'sender' | 'recipient' | 'group'>} Route
  */
 
-const groupsMax = 3
 const objectsMax = 2
-
-/** Whether the device must know the present members. @param {World} world @param {Device} device @param {import('./model.js').Group} group */
-const knows = ({ model, day }, { isDegraded, person }, group) =>
-  !isDegraded && !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person, day).includes(group)
 
 /** @param {Message} message */
 export const fileContentsOf = ({ text }) => `${text} `.repeat(40)
@@ -131,66 +127,13 @@ export async function setContact(world) {
   const { contacts } = device.person
   const other = pickOther(world, device)
   const name = contacts.has(other) && world.random.chance(0.4) ? null : world.model.newSecret()
-  await act(world, device, `sets the contact ${other.name} to ${name}`, (client) =>
-    client.setContact(other.permalink, name)
+  await act(world, device, `sets the contact ${other.name} to ${name}`, () =>
+    interruptible(world, device, 'setContact', (client) => client.setContact(other.permalink, name), {
+      writesMax: 2,
+      resultOf: (client) =>
+        (client.contacts.find(({ permalink }) => permalink === other.permalink)?.name ?? null) === name
+    })
   )
   if (name === null) contacts.delete(other)
   else contacts.set(other, name)
-}
-
-/** @param {World} world */
-export async function createGroup(world) {
-  const { model, random } = world
-  const device = pickDevice(world, ({ isDegraded }) => !isDegraded)
-  if (!device || model.livingGroups.length >= groupsMax) return false
-  const others = model.livingPeople.filter((person) => person !== device.person && random.chance(0.75))
-  const group = { name: `group${model.groups.length + 1}`, id: '', owner: device.person, memberships: [] }
-  await act(world, device, `creates ${group.name} with [${others.map(({ name }) => name)}]`, async (client) => {
-    const created = await client.createGroup(
-      model.newSecret(),
-      others.map(({ permalink }) => permalink)
-    )
-    group.id = created.id
-    model.groups.push(group)
-    for (const person of [device.person, ...others]) model.join(group, person)
-  })
-}
-
-/** @param {World} world @param {import('./model.js').Group} group @param {import('./model.js').Person} person */
-function endMembership(world, group, person) {
-  world.model.leave(group, person)
-  const device = world.model.devicesOf(person).findLast(({ state }) => state === 'usable')
-  if (device) world.keptStores.push({ device, stored: new Map(device.app.stored) })
-}
-
-/** @param {World} world */
-export async function changeGroup(world) {
-  const { model, random } = world
-  const group = random.pick(model.livingGroups)
-  const device = group && pickDevice(world, (each) => each.person === group.owner && knows(world, each, group))
-  if (!device) return false
-  const person = pickOther(world, device)
-  const isMember = model.membersOf(group).includes(person)
-  const action = async (client) => {
-    // An owner who removes somebody acts on the list that the app shows.
-    const isShown = client.groups.find(({ id }) => id === group.id)?.members.includes(person.permalink)
-    if (isShown !== isMember) await world.settle()
-    await client.changeGroup(group.id, { [isMember ? 'remove' : 'add']: [person.permalink] })
-    if (isMember) endMembership(world, group, person)
-    else model.join(group, person)
-  }
-  const text = isMember ? `removes ${person.name} from ${group.name}` : `adds ${person.name} to ${group.name}`
-  await act(world, device, text, action, { mayHurry: isMember })
-}
-
-/** @param {World} world */
-export async function leaveGroup(world) {
-  const group = world.random.pick(world.model.livingGroups)
-  const members = group ? world.model.membersOf(group).filter((person) => person !== group.owner) : []
-  const device = pickDevice(world, (each) => members.includes(each.person) && knows(world, each, group))
-  if (!device) return false
-  await act(world, device, `leaves ${group.name}`, async (client) => {
-    await client.leaveGroup(group.id)
-    endMembership(world, group, device.person)
-  })
 }

@@ -36,13 +36,19 @@
  * @property {Set<Message>} opened the files that it has opened
  * @property {{ stored: Map<string, string>, held: Set<Message>, takenAt: number }} [backup]
  * @property {Set<string>} marks what has happened to it, for the description of findings
- * @property {boolean} isOld whether it runs the second client of a mixed run
+ * @property {boolean} isCurrent whether it runs the client under test
+ * @property {boolean} isOld whether it runs release 0.2.0
  * @property {boolean} isDegraded see mixed.js
  *
  * @typedef {object} Group
  * @property {string} name
  * @property {string} id
  * @property {Person} owner
+ * @property {Set<Person>} admins
+ * @property {Set<Person>} everAdmins
+ * @property {string} title the name that its members see
+ * @property {number[]} changedAt when its admins or its title changed
+ * @property {number} abandonedAt when an admin was erased, if a member may not have read that admin's changes
  * @property {{ person: Person, joinedAt: number, leftAt: number }[]} memberships
  *
  * @typedef {object} Message
@@ -124,7 +130,7 @@ export class Model {
     return person
   }
 
-  /** @param {Pick<Device, 'person' | 'app' | 'origin' | 'isOld'> & Partial<Device>} fields */
+  /** @param {Pick<Device, 'person' | 'app' | 'origin' | 'isOld' | 'isCurrent'> & Partial<Device>} fields */
   addDevice(fields) {
     /** @type {Device} */
     const device = {
@@ -143,7 +149,7 @@ export class Model {
       held: new Set(),
       excused: new Set(),
       opened: new Set(),
-      marks: new Set(fields.isOld ? ['old-client'] : []),
+      marks: new Set(fields.isCurrent ? [] : ['old-client']),
       isDegraded: false,
       ...fields
     }
@@ -189,9 +195,8 @@ export class Model {
     return this.people.filter(({ erasedAt }) => erasedAt === Infinity)
   }
 
-  /** A group whose owner was erased is no longer used. */
   get livingGroups() {
-    return this.groups.filter(({ owner }) => owner.erasedAt === Infinity)
+    return this.groups.filter(({ abandonedAt }) => abandonedAt === Infinity)
   }
 
   /** @param {Group} group */
@@ -210,5 +215,6 @@ export class Model {
   /** @param {Group} group @param {Person} person */
   leave(group, person) {
     group.memberships.findLast((each) => each.person === person).leftAt = this.now
+    group.admins.delete(person)
   }
 }

@@ -1,4 +1,4 @@
-// The entitlement rules of docs/privacy.md, as functions of the model. Nothing here looks at a client.
+// The entitlement rules of docs/reference/message-access.md, as functions of the model. Nothing here looks at a client.
 //
 // If a message is accepted during the step that changes its audience, either order is possible. Whoever the change
 // affects may then read the message, but does not have to.
@@ -24,7 +24,7 @@ function isAddressed(model, message, person, how) {
 }
 
 /**
- * Whether retention, or the erasure of the owner, has deleted this person's removal before the sender of a post read it.
+ * Whether retention, or the erasure of an admin, has deleted this person's removal before the sender of a post read it.
  * Only a post that was queued before can be sent in that state.
  * @param {Model} model @param {Message} message @param {Person} person
  */
@@ -32,7 +32,7 @@ function isRemovalUnknown(model, message, person) {
   const { group, interruptedAt } = message
   const at = model.acceptedAt(message)
   const isDeleted = (/** @type {number} */ step) =>
-    group.owner.erasedAt < at || model.dayOf(at) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
+    group.abandonedAt < at || model.dayOf(at) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
   return Boolean(
     group?.memberships.some(
       (each) => each.person === person && interruptedAt < each.leftAt && each.leftAt < at && isDeleted(each.leftAt)
@@ -78,8 +78,7 @@ export function mayRead(model, device, message) {
 export function entitlement(model, device, message) {
   const at = model.acceptedAt(message)
   const { sender, group } = message
-  // The membership of a group cannot be established once everything that its owner has sent is erased.
-  if (group && group.owner.erasedAt !== Infinity) return undefined
+  if (group && group.abandonedAt !== Infinity) return undefined
   if (device.inherited.has(message)) return 'handover'
   if (![device.person, sender.person].every((person) => isAddressed(model, message, person, 'certainly')))
     return undefined
@@ -150,14 +149,15 @@ export function mustOpenFile(model, device, message) {
 
 /**
  * The groups of which retention may have deleted a change that no device of this person has read. The person learns of
- * it when the owner is next online, or with the next post if the group is new.
+ * it when an admin is next online, or with the next post if the group is new.
  * @param {Model} model @param {Person} person one that is about to connect
  * @param {number} today which may have no step yet
  */
 export function groupsWithDeletedChanges(model, person, today) {
   const isDeleted = (/** @type {number} */ step) =>
     person.onlineAt < step && today - model.dayOf(step) > (model.retention?.unread ?? Infinity)
-  return model.groups.filter(({ memberships }) =>
-    memberships.some(({ joinedAt, leftAt }) => isDeleted(joinedAt) || isDeleted(leftAt))
+  return model.groups.filter(
+    ({ memberships, changedAt }) =>
+      changedAt.some(isDeleted) || memberships.some(({ joinedAt, leftAt }) => isDeleted(joinedAt) || isDeleted(leftAt))
   )
 }

@@ -37,6 +37,8 @@ export class World {
     this.libraries = libraries
     this.random = new Random(seed)
     this.model = new Model(retentionOf(seed))
+    /** An older client limits what admins can do, so with release 0.3.0, half of the seeds have none. */
+    this.isMixed = Boolean(libraries.old) && (!libraries.old.hasSnapshots || seed % 4 >= 2)
   }
 
   get day() {
@@ -70,9 +72,11 @@ export class World {
   /** @param {import('./model.js').Person} person @param {Device['origin']} origin @param {Partial<Device>} [fields] */
   addDevice(person, origin, fields) {
     const { current, old, oldShare } = this.libraries
-    const isOld = this.random.chance(oldShare) && origin !== 'recovered' && fields?.isOld !== false
-    if (isOld) this.count('old devices')
-    return this.model.addDevice({ person, origin, app: new App(this, isOld ? old : current), ...fields, isOld })
+    const mayBeOlder = this.isMixed && (old.hasSnapshots || (origin !== 'recovered' && fields?.isOld !== false))
+    const isCurrent = !(this.random.chance(oldShare) && mayBeOlder)
+    if (!isCurrent) this.count('old devices')
+    const app = new App(this, isCurrent ? current : old)
+    return this.model.addDevice({ person, origin, app, ...fields, isCurrent, isOld: !isCurrent && !old.hasSnapshots })
   }
 
   /**
@@ -115,6 +119,7 @@ export class World {
   /** Waits until every client is idle, the bot is idle, and every online device has read its inbox to the end. */
   async settle() {
     const { activity, server } = this
+    for (const { app } of this.online) app.releaseHandler()
     for (let before; before !== activity.count; ) {
       await activity.until(() => this.online.every(({ app }) => app.isIdle))
       before = activity.count

@@ -3,6 +3,8 @@ import { available, wake } from './actors.js'
 import { days } from './calendar.js'
 import { checkDelivery } from './delivery.js'
 import * as devices from './device-steps.js'
+import * as groups from './group-steps.js'
+import { interruptOtherCall } from './interruptions.js'
 import * as messages from './message-steps.js'
 import { KeySearch } from './secrecy.js'
 
@@ -21,9 +23,11 @@ const weightedSteps = [
   [3, messages.writeObject],
   [7, messages.crashWhileSending],
   [4, messages.setContact],
-  [1, messages.createGroup],
-  [7, messages.changeGroup],
-  [2, messages.leaveGroup],
+  [1, groups.createGroup],
+  [10, groups.changeGroup],
+  [8, groups.changeConcurrently],
+  [2, groups.leaveGroup],
+  [3, interruptOtherCall],
   [4, devices.makeRecoveryKey],
   [6, devices.invite],
   [4, devices.lose],
@@ -87,8 +91,7 @@ export class Year {
 
   async #begin() {
     await devices.createPeople(this.world, names)
-    const { createGroup, setContact } = messages
-    for (const step of [createGroup, setContact, devices.makeRecoveryKey, devices.makeRecoveryKey])
+    for (const step of [groups.createGroup, messages.setContact, devices.makeRecoveryKey, devices.makeRecoveryKey])
       await this.#take(step)
   }
 

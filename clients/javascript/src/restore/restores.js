@@ -11,7 +11,7 @@
 export class Restores {
   #state
 
-  /** @param {import('../device.js').Device['state']} state */
+  /** @param {import('../state.js').State} state */
   constructor(state) {
     this.#state = state
   }

@@ -1,6 +1,6 @@
 // docs/protocol.md, section 17.3: who is in a group, and what former members had posted when they left.
 import { SignetError } from '../errors.js'
-import { fingerprintOf, isGroupId, isHexId } from '../values.js'
+import { fingerprintOf, isGroupId, isHexId, sortedByKey } from '../values.js'
 
 /**
  * A count rises with each coming and going: odd is in, even is out.
@@ -13,20 +13,21 @@ import { fingerprintOf, isGroupId, isHexId } from '../values.js'
 
 /** Even, so that whoever is in can be put out. */
 const countMax = 0xfffffffe
+/** Above so many members there are neither marks nor signals. */
+const closeCircleMax = 32
 /** About 30 groups of the largest size. */
 const strangerBytesMax = 2 * 1024 * 1024
 
 export const isIn = (count = 0) => count % 2 === 1
 export const ownerOf = (/** @type {string} */ id) => id.slice(0, 64)
-export const membersOf = (/** @type {Roster} */ { counts }) =>
+export const membersOf = (/** @type {Pick<Roster, 'counts'>} */ { counts }) =>
   Object.keys(counts)
     .filter((who) => isIn(counts[who]))
     .sort()
+export const formerMembersOf = (/** @type {Roster} */ { counts }) =>
+  Object.keys(counts).filter((who) => !isIn(counts[who]))
 export const changesOf = (/** @type {Roster} */ { counts }) =>
   Object.values(counts).reduce((sum, count) => sum + count, 0)
-
-/** All devices then write the same snapshot for the same roster. @type {<T>(values: Record<string, T>) => Record<string, T>} */
-const sorted = (values) => Object.fromEntries(Object.entries(values).sort(([a], [b]) => (a < b ? -1 : 1)))
 
 /** @type {(one: Cutoff | undefined, other: Cutoff) => Cutoff} */
 function joinCutoffs(one, other) {
@@ -34,20 +35,32 @@ function joinCutoffs(one, other) {
   for (const [device, last] of Object.entries(other.devices))
     if (!(devices[device]?.n >= last.n)) devices[device] = last
   const finals = [one, other].filter((each) => each?.isFinal)
-  const skipped = finals.length > 0 ? Math.min(...finals.map((each) => each.skipped ?? 0)) : 0
-  return { isFinal: finals.length > 0, devices: sorted(devices), ...(skipped > 0 && { skipped }) }
+  const skipped = finals.length > 0 ? Math.min(...finals.map((each) => each?.skipped ?? 0)) : 0
+  return { isFinal: finals.length > 0, devices: sortedByKey(devices), ...(skipped > 0 && { skipped }) }
 }
 
 /** Durable: `group/ID`. */
 export class Rosters {
-  #device
+  static uses = /** @type {const} */ ([
+    'account',
+    'charters',
+    'emit',
+    'handover',
+    'lateMembers',
+    'posts',
+    'readers',
+    'self',
+    'state'
+  ])
+
+  #parts
   /** @type {Map<string, Roster>} */
   #rosters
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
-    this.#rosters = new Map(device.state.under('group/').map(([id, roster]) => [id, roster]))
+  /** @param {import('../parts.js').MessengerParts<typeof Rosters.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.#rosters = new Map(parts.state.under('group/').map(([id, roster]) => [id, roster]))
   }
 
   /** @param {string} id */
@@ -55,20 +68,31 @@ export class Rosters {
     return this.#rosters.get(id)
   }
 
+  /** For a group that must be known. @param {string} id */
+  get(id) {
+    const roster = this.#rosters.get(id)
+    if (!roster) throw new SignetError('not_a_member', `This device does not know the group ${id}`)
+    return roster
+  }
+
   /** @param {string} id */
-  isMember(id, who = this.#device.self.permalink) {
+  isMember(id, who = this.#parts.self.permalink) {
     return isIn(this.#rosters.get(id)?.counts[who])
   }
 
   /** @param {string} id */
   joined(id) {
     if (!this.isMember(id)) throw new SignetError('not_a_member', `This identity is not in the group ${id}`)
-    return this.#rosters.get(id)
+    return this.get(id)
+  }
+
+  get ids() {
+    return [...this.#rosters.keys()]
   }
 
   /** The groups that this identity is in. */
   get all() {
-    return [...this.#rosters.keys()].filter((id) => this.isMember(id)).map((id) => this.show(id))
+    return this.ids.filter((id) => this.isMember(id)).map((id) => this.show(id))
   }
 
   /**
@@ -76,14 +100,14 @@ export class Rosters {
    * @returns {[string, Roster][]}
    */
   get rows() {
-    const { self, state } = this.#device
+    const { self, state, charters } = this.#parts
     let budget = strangerBytesMax
     return [...this.#rosters]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .filter(([id, roster]) => {
         if (roster.counts[self.permalink] === undefined) return false
         if (ownerOf(id) === self.permalink || state.get(`contact/${ownerOf(id)}`)?.name) return true
-        const size = JSON.stringify(roster).length
+        const size = JSON.stringify([roster, charters.rowOf(id)]).length
         if (size > budget) return false
         budget -= size
         return true
@@ -96,8 +120,26 @@ export class Rosters {
 
   /** @param {string} id @returns {import('signet-client').Group} */
   show(id) {
-    const roster = this.#rosters.get(id)
-    return { id, name: roster.name, owner: ownerOf(id), members: membersOf(roster), isMember: this.isMember(id) }
+    const { charters, readers } = this.#parts
+    const roster = this.get(id)
+    const members = membersOf(roster)
+    const { name, renamed } = charters.rowOf(id)
+    const olderClients = members.filter((who) => readers.hasOlderMessenger(who))
+    return {
+      id,
+      name: renamed > 0 ? name : roster.name,
+      owner: ownerOf(id),
+      members,
+      isMember: this.isMember(id),
+      ...charters.active(id),
+      olderClients
+    }
+  }
+
+  /** The other members, if they are few. @param {string} id */
+  closeCircle(id) {
+    const members = membersOf(this.find(id) ?? { counts: {} })
+    return members.length > closeCircleMax ? [] : members.filter((who) => who !== this.#parts.self.permalink)
   }
 
   /**
@@ -105,13 +147,13 @@ export class Rosters {
    * that have arrived by now are the cutoff. For this device's own change that is so only when its note comes back from the room.
    * @param {string} id @param {Partial<Roster>} news @param {{ isFinal: boolean }} how
    */
-  apply(id, { name, bot, counts }, { isFinal }) {
+  apply(id, { name, bot, counts = {} }, { isFinal }) {
     const known = this.#rosters.get(id)
-    const { skipped } = this.#device.messenger.handover
+    const { skipped } = this.#parts.handover
     const leaves = (/** @type {string} */ who) =>
       !isIn(counts[who]) && (counts[who] > (known?.counts[who] ?? 0) || known?.cutoffs?.[who]?.isFinal === false)
     const cutoffOf = (/** @type {string} */ who) => {
-      const devices = Object.entries(this.#device.messenger.posts.lastOf(id, who))
+      const devices = Object.entries(this.#parts.posts.lastOf(id, who))
       // Nothing proves the order of posts by somebody whom this device has never known as a member.
       const wasKnown = known?.counts[who] !== undefined
       return [
@@ -127,11 +169,12 @@ export class Rosters {
   }
 
   /** The higher count stays, so no order and no repetition brings anybody back. @param {string} id @param {Partial<Roster>} news */
-  merge(id, { name, bot, counts, cutoffs = {} }) {
+  merge(id, { name = '', bot = '', counts = {}, cutoffs = {} }) {
+    /** @type {Roster} */
     const before = this.#rosters.get(id) ?? { name, bot, counts: {} }
     if (!isGroupId(id) || !isHexId(before.bot)) return
     const next = {
-      name: before.name || (name ?? ''),
+      name: before.name || name,
       bot: before.bot,
       counts: { ...before.counts },
       cutoffs: { ...before.cutoffs }
@@ -146,13 +189,13 @@ export class Rosters {
       if (!isIn(count) && (isNews || next.cutoffs[who] || cutoff.isFinal))
         next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoff)
     }
-    const roster = { ...next, counts: sorted(next.counts), cutoffs: sorted(next.cutoffs) }
+    const roster = { ...next, counts: sortedByKey(next.counts), cutoffs: sortedByKey(next.cutoffs) }
     if (changesOf(roster) === 0 || JSON.stringify(roster) === JSON.stringify(before)) return
     this.#rosters.set(id, roster)
-    this.#device.state.set({ [`group/${id}`]: roster })
-    this.#device.account.changed()
-    this.#device.messenger.lateMembers.readmit(id)
-    if (changesOf(roster) > changesOf(before) || roster.name !== before.name) this.#device.emit('group', this.show(id))
+    this.#parts.state.set({ [`group/${id}`]: roster })
+    this.#parts.account.changed()
+    this.#parts.lateMembers.readmit(id)
+    if (changesOf(roster) > changesOf(before) || roster.name !== before.name) this.#parts.emit('group', this.show(id))
   }
 
   /**
@@ -162,12 +205,14 @@ export class Rosters {
   wasMember(id, { from, device, n, link, position }) {
     const roster = this.#rosters.get(id)
     if (roster?.counts[from] === undefined) return 'unknown'
-    if (isIn(roster.counts[from]) || from === this.#device.self.permalink) return 'yes'
+    if (isIn(roster.counts[from]) || from === this.#parts.self.permalink) return 'yes'
     const cutoff = roster.cutoffs?.[from]
     const { n: last = 0, recent = [] } = cutoff?.devices[device] ?? {}
     if (recent.some(([, each]) => each === fingerprintOf(link))) return 'yes'
     // This holds for any n, because a restore of the cluster makes a device reuse its numbers.
-    if (cutoff?.isFinal === false || position <= cutoff?.skipped) return 'unproven'
+    if (cutoff?.isFinal === false || position <= (cutoff?.skipped ?? 0)) return 'unproven'
+    // A former member does not know who has returned since.
+    if (n > last && !this.isMember(id)) return 'unknown'
     return n > last || n >= recent[0]?.[0] ? 'no' : 'unproven'
   }
 }

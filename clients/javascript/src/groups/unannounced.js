@@ -2,14 +2,16 @@ import { isIn } from './rosters.js'
 
 /**
  * The changes of members that this device has made, until the room has forwarded a roster that includes them. The removal of the room bot
- * can lose a change, and another device of the owner may then repair the room without knowing of it.
+ * can lose a change, and another device of an admin may then repair the room without knowing of it.
  *
  * Durable: `unannounced/ID`, the new count of each person; and `unsentRemovals/ID`, those whose removal has not been posted yet.
  */
 export class Unannounced {
+  static uses = /** @type {const} */ (['state'])
+
   #state
 
-  /** @param {import('../device.js').Device} device */
+  /** @param {import('../parts.js').Parts<typeof Unannounced.uses>} parts */
   constructor({ state }) {
     this.#state = state
   }

@@ -6,11 +6,11 @@ import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
 import { attempt, fingerprintOf, isGroupId, isHexId, readLine, sortable, textOf } from '../values.js'
-import { rememberedMs } from './history.js'
-import { changesOf, ownerOf } from './rosters.js'
+import { rememberedMs } from '../messenger/history.js'
+import { changesOf } from './rosters.js'
 
 /**
- * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from the owner.
+ * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from an admin.
  * `isAsked`: it precedes the recovery of this device, and its key has been requested.
  * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string,
  *   isForwarded?: boolean, isAsked?: boolean }} Post
@@ -23,42 +23,62 @@ const recentMax = 16
 
 /** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
 export class Posts {
-  #device
-  #isReleasing = false
-  /** While the inbox is read again: the groups of which it has not shown an earlier post yet. @type {Set<string>} */
-  #unseen = new Set()
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'charters',
+    'clock',
+    'directory',
+    'groupKeys',
+    'groupNotes',
+    'groupSync',
+    'heldFiles',
+    'history',
+    'lateMembers',
+    'messenger',
+    'missing',
+    'readers',
+    'receiver',
+    'removals',
+    'report',
+    'rosters',
+    'self',
+    'state',
+    'unconfirmed'
+  ])
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+  #isReleasing = false
+
+  /** @param {import('../parts.js').MessengerParts<typeof Posts.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {any} said @param {Facts} facts of the room's message */
   async take({ room: id, signed, number, author, file }, { from: bot, index, position }) {
-    const { state, self, messenger } = this.#device
-    const { rosters } = messenger.groups
+    const { state, self, rosters, lateMembers, charters, groupSync } = this.#parts
     /** @type {Post} */
-    const post = { id, signed, number: attempt(() => Number(number)), bot, index, position }
+    const post = { id, signed, number: attempt(() => Number(number)) ?? NaN, bot, index, position }
     const roster = rosters.find(id)
     if (roster && roster.bot !== bot) return
     const isMember = rosters.isMember(id) && !(position <= self.stored.joined?.old)
     const last = state.get(`post/${id}`)
     const hasGap = post.number > last + 1
-    const hasLeftLate = hasGap && messenger.lateMembers.explainsGap(id)
-    const mayRejoin = author === ownerOf(id) && roster?.counts[self.permalink] > 1 && !hasLeftLate
+    const hasLeftLate = hasGap && lateMembers.explainsGap(id)
+    const mayRejoin = charters.mayAnnounce(id, author) && (roster?.counts[self.permalink] ?? 0) > 1 && !hasLeftLate
     if (isMember && !mayRejoin && hasGap) {
       const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
-      this.#device.report(new SignetError('withheld', what, { group: id }))
-      messenger.groups.askForMissedChange(id)
+      this.#parts.report(new SignetError('withheld', what, { group: id }))
+      groupSync.askForMissedChange(id)
     }
     state.set({ [`post/${id}`]: post.number })
-    messenger.lateMembers.forward(post, file)
+    lateMembers.forward(post, file)
     await this.#openOrHold(post)
   }
 
   /** A post that the room has not sent to this identity (late-members.js). @param {any} note @param {Uint8Array} signed @param {Facts} facts */
   async takeForwarded({ group: id, number, index }, signed, facts) {
-    const roster = isGroupId(id) && facts.from === ownerOf(id) && this.#device.messenger.groups.rosters.find(id)
+    const roster = isGroupId(id) && this.#parts.charters.mayAnnounce(id, facts.from) && this.#parts.rosters.find(id)
     if (!roster || ![number, index].every(Number.isSafeInteger) || !(index > 0 && index < facts.index)) return
     const { position } = facts
     await this.#openOrHold({ id, signed: base64(signed), number, bot: roster.bot, index, position, isForwarded: true })
@@ -66,7 +86,7 @@ export class Posts {
 
   /** @param {Post} post */
   async #openOrHold(post) {
-    const { state } = this.#device
+    const { state } = this.#parts
     if (await this.#open(post, false)) return
     const dropped = state.under('held/').slice(0, 1 - heldMax)
     state.set({
@@ -75,34 +95,11 @@ export class Posts {
     })
   }
 
-  /**
-   * A restored room does not list a member who was added after the backup, and forwards nothing to them until the owner repairs it.
-   * It also uses its numbers again, so they show no gap. The only evidence is that the inbox has lost every earlier post.
-   */
-  beginRecheck() {
-    const { state, self, messenger } = this.#device
-    const joined = messenger.groups.rosters.all.filter(({ owner }) => owner !== self.permalink)
-    this.#unseen = new Set(joined.map(({ id }) => id).filter((id) => state.get(`post/${id}`)))
-  }
-
-  /** @param {string} id */
-  noteKnown(id) {
-    this.#unseen.delete(id)
-  }
-
-  finishRecheck() {
-    const what =
-      'The inbox has lost all earlier posts of a group, so posts that are sent before its owner has been online may be missing'
-    for (const id of this.#unseen) this.#device.report(new SignetError('withheld', what, { group: id }))
-    this.#unseen.clear()
-  }
-
   /** Looks again at posts that came before their key or their roster. @param {string} [id] */
   async release(id) {
     if (this.#isReleasing) return
-    const { state, messenger } = this.#device
-    const mayOpen = (/** @type {Post} */ post) =>
-      (id ?? post.id) === post.id && (!post.key || messenger.groups.keys.find(post.key))
+    const { state, groupKeys } = this.#parts
+    const mayOpen = (/** @type {Post} */ post) => (id ?? post.id) === post.id && (!post.key || groupKeys.find(post.key))
     this.#isReleasing = true
     try {
       // A roster among them can release the posts before it.
@@ -121,7 +118,7 @@ export class Posts {
 
   /** Whether this device was recovered with a key to which earlier messages were encrypted. */
   get #isRecoveredWithHistory() {
-    const { self, readers } = this.#device
+    const { self, readers } = this.#parts
     const { as, read } = self.stored.joined ?? {}
     return read !== undefined && readers.of(self.permalink).able.includes(as)
   }
@@ -131,8 +128,8 @@ export class Posts {
    * deleted it while the nodes still hold a post.
    */
   askForEarlierKeys() {
-    const { state, missing, messenger } = this.#device
-    const unasked = state.under('held/').filter(([, { key, isAsked }]) => !isAsked && !messenger.groups.keys.find(key))
+    const { state, missing, groupKeys } = this.#parts
+    const unasked = state.under('held/').filter(([, { key, isAsked }]) => !isAsked && !groupKeys.find(key))
     if (unasked.length === 0 || !this.#isRecoveredWithHistory) return
     // Posts that another device has read were expected in the handover, which can have been deleted in the same way.
     for (const [, { id, signed, index }] of state.get('isHandedOver') ? [] : unasked) {
@@ -142,14 +139,14 @@ export class Posts {
     const earlier = missing.all.filter(({ reason }) => reason === 'sent_before_joining')
     for (const [name, post] of unasked) {
       const entries = earlier.filter(({ chat, index }) => chat === post.id && index === post.index)
-      for (const { from } of entries) messenger.groups.keys.ask(post.id, post.key, from)
+      for (const { from } of entries) groupKeys.ask(post.id, post.key, from)
       if (entries.length > 0) state.set({ [`held/${name}`]: { ...post, isAsked: true } })
     }
   }
 
   /** The rule for read messages must not delete a file while its post waits for its key or its roster. @param {Facts} post */
   async #holdFile(post) {
-    const { self, heldFiles } = this.#device
+    const { self, heldFiles } = this.#parts
     const isUnreadable = post.position <= self.stored.joined?.old && !this.#isRecoveredWithHistory
     if (isUnreadable || !heldFiles.isUnacknowledged(post)) return
     await heldFiles.refreshRule()
@@ -158,12 +155,12 @@ export class Posts {
 
   /** The names of the keys that held posts need. @returns {string[]} */
   get neededKeys() {
-    return this.#device.state.under('held/').map(([, { key }]) => key)
+    return this.#parts.state.under('held/').map(([, { key }]) => key)
   }
 
   /** The last posts that have arrived from each device of this person. @param {string} id @param {string} who */
   lastOf(id, who) {
-    const { state, directory } = this.#device
+    const { state, directory } = this.#parts
     const { devices } = directory.known(who)
     const rows = state.under(`post/${id}/`).filter(([device, { from }]) => from === who || devices.includes(device))
     return Object.fromEntries(rows.map(([device, { n, recent }]) => [device, { n, recent }]))
@@ -171,13 +168,17 @@ export class Posts {
 
   /** Whether this post of this device has come back. @param {string} id @param {string} link */
   hasArrived(id, link) {
-    const { state, self } = this.#device
-    return Boolean(state.get(`post/${id}/${self.key}`)?.recent?.some(([, each]) => each === fingerprintOf(link)))
+    const { state, self } = this.#parts
+    return Boolean(
+      state
+        .get(`post/${id}/${self.key}`)
+        ?.recent?.some((/** @type {[number, string]} */ [, each]) => each === fingerprintOf(link))
+    )
   }
 
   /** Whether a later post of this device has come back. @param {string} id @param {{ n: number, time: number }} post */
   isOvertaken(id, { n, time }) {
-    const { state, self } = this.#device
+    const { state, self } = this.#parts
     const last = state.get(`post/${id}/${self.key}`)
     return n < last?.n && time <= last.time
   }
@@ -189,12 +190,12 @@ export class Posts {
    */
   #noteArrival(facts) {
     const { group, device, from, n, link, position, time } = facts
-    const { state, self, messenger } = this.#device
+    const { state, self, unconfirmed } = this.#parts
     const lane = `post/${group}/${device}`
     const last = state.get(lane)
-    if (device === self.key) messenger.unconfirmed.confirm(facts)
+    if (device === self.key) unconfirmed.confirm(facts)
     if (n === last?.n && position === last.position) return
-    const isKnown = last?.recent?.some(([, each]) => each === fingerprintOf(link))
+    const isKnown = last?.recent?.some((/** @type {[number, string]} */ [, each]) => each === fingerprintOf(link))
     if (isKnown || (n <= last?.n && !(time > last.time)))
       throw new SignetError('replayed', 'The post was already delivered')
     const recent = [...(last?.recent ?? []), [n, fingerprintOf(link)]].slice(-recentMax)
@@ -204,13 +205,13 @@ export class Posts {
   /** Returns whether a forwarded post is to be opened. It may arrive after later posts of its device. @param {Facts} facts */
   async #admitForwarded(facts) {
     const { group, device, n, link, position, time } = facts
-    const { state, receiver, messenger, clock } = this.#device
-    const known = await messenger.history.find(link)
+    const { state, receiver, clock, history } = this.#parts
+    const known = await history.find(link)
     if (known) return known.position === position // After a crash, the last message is delivered again.
     const lane = `post/${group}/${device}`
     const last = state.get(lane)
     // A crash can also come after the arrival is stored, and before the post is.
-    if (last?.recent?.some(([, each]) => each === fingerprintOf(link)))
+    if (last?.recent?.some((/** @type {[number, string]} */ [, each]) => each === fingerprintOf(link)))
       return [last.position, last.forwardedAt].includes(position)
     if (!(n <= last?.n) || time > last.time) this.#noteArrival(facts)
     else if (time > clock.reached - rememberedMs) {
@@ -225,21 +226,21 @@ export class Posts {
 
   /** A post that was renumbered after a restore has a new link, so `#admitForwarded` does not recognise it. @param {Facts} facts */
   async #isRenumbered(facts) {
-    const { state, messenger } = this.#device
+    const { state, history } = this.#parts
     const last = state.get(`post/${facts.group}/${facts.device}`)
-    return facts.n < last?.n && (await messenger.history.hasRolledBackCopy(facts))
+    return facts.n < last?.n && (await history.hasRolledBackCopy(facts))
   }
 
-  /** The erasure of a person does not reach the owner's copy of a post. @param {string} author */
+  /** The erasure of a person does not reach an admin's copy of a post. @param {string} author */
   async #isErased(author) {
-    const { readers, attachment } = this.#device
+    const { readers, attachment } = this.#parts
     await readers.refresh(await attachment.attached(), [author])
     return readers.of(author).isAbsent
   }
 
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
   async #check({ id, signed, number, bot, index, position, isForwarded }, wasHeld) {
-    const { receiver, attachment, messenger } = this.#device
+    const { receiver, attachment, unconfirmed } = this.#parts
     const { connection } = attachment
     try {
       const entry = await receiver.check(signed)
@@ -250,7 +251,7 @@ export class Posts {
         throw new SignetError('moved', 'The post was sent to another group')
       if (!wasHeld && !isForwarded) {
         this.#noteArrival(outside)
-        messenger.unconfirmed.repeatDeletedUnsends(id, entry.index)
+        unconfirmed.repeatDeletedUnsends(id, entry.index)
       }
       if (isForwarded && (await this.#isErased(outside.from))) return undefined
       if (!wasHeld && isForwarded && !(await this.#admitForwarded(outside))) return undefined
@@ -259,13 +260,14 @@ export class Posts {
         outside,
         box: unbase64(say.text),
         membership: typeof say.membership === 'string' ? say.membership : '',
+        charterNote: say.charters && { what: 'charter', charters: say.charters, proposal: Boolean(say.admit) },
         repeats: Array.isArray(say.repeats) ? say.repeats.filter(isHexId) : []
       }
-    } catch (cause) {
+    } catch (/** @type {any} */ cause) {
       if (!connection || connection.isOver || temporary.includes(cause.code)) throw cause
       const reason = cause.reason ?? cause.code ?? 'malformed'
       const advice = reason === 'replayed' ? 'It was delivered before, so nothing is lost.' : undefined
-      this.#device.report(
+      this.#parts.report(
         new SignetError('unreadable', `A post of a group is invalid (${reason})`, { cause, group: id, reason, advice })
       )
     }
@@ -273,12 +275,24 @@ export class Posts {
 
   /** False: it has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
   async #open(post, wasHeld) {
-    const { receiver, removals, messenger, missing, self, heldFiles } = this.#device
-    const { groups, history } = messenger
+    const {
+      receiver,
+      removals,
+      messenger,
+      missing,
+      self,
+      heldFiles,
+      history,
+      rosters,
+      groupKeys,
+      groupNotes,
+      groupSync,
+      charters
+    } = this.#parts
     const { id, number, index, position } = post
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
-    const { entry, outside, box, membership, repeats } = checked
+    const { entry, outside, box, membership, repeats, charterNote } = checked
     const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
       void receiver.refuse(outside, reason, what)
     const isKept = wasHeld && (await history.find(outside.link))
@@ -287,18 +301,21 @@ export class Posts {
 
     const standing = removals.standingOf(outside)
     if (standing === 'after') return !refuse('sent_after_removal', 'A post was signed by a device after its removal')
-    const wasMember = post.wasMember ? 'yes' : groups.rosters.wasMember(id, outside)
+    if (charterNote) await groupNotes.takeNote(charterNote, new Uint8Array(0), outside, standing)
+    // Its box only tells its author which proposal has come back.
+    if (charterNote && outside.device !== self.key) return true
+    const wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
     if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
     post.wasMember = wasMember === 'yes'
     post.key = keyNamedIn(box)
-    const key = groups.keys.find(post.key)
+    const key = groupKeys.find(post.key)
     if (key?.group !== id) {
       if (wasHeld) return false
-      if (membership && (await groups.takeMembership(membership, outside, standing))) return true
+      if (membership && (await groupNotes.takeMembership(membership, outside, standing))) return true
 
-      if (!(position <= self.stored.joined?.old)) groups.keys.ask(id, post.key, outside.from)
+      if (!(position <= self.stored.joined?.old)) groupKeys.ask(id, post.key, outside.from)
       if (entry.object.file.length > 0) await this.#holdFile(outside)
-      if (groups.rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
+      if (rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
       else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')
       return false
     }
@@ -306,25 +323,26 @@ export class Posts {
     let facts
     try {
       facts = { ...receiver.open(entry, box, unhex(key.secret)), group: id, number, index, position }
-    } catch (error) {
+    } catch (/** @type {any} */ error) {
       return !refuse(error.reason ?? 'damaged', 'A post cannot be decrypted')
     }
     if (facts.from === self.permalink) facts.originalIndex = entry.index
     const isNote = facts.type === noteType
-    const isRoster = isNote && facts.from === ownerOf(id) && readLine(facts.bytes).fields.what === 'roster'
+    const isRoster = isNote && readLine(facts.bytes).fields.what === 'roster'
     if (wasMember === 'unknown' && !isRoster) {
-      groups.askOwner(id)
+      groupSync.ask(id, facts.from)
       if (!wasHeld && entry.object.file.length > 0) await this.#holdFile(outside)
       if (!isNote && !(position <= self.stored.joined?.old)) missing.add(outside, 'not_a_member')
       return false
     }
-    if (!isNote && key.changes > changesOf(groups.rosters.find(id)) && groups.askForMissedChange(id)) {
-      const next = ownerOf(id) === self.permalink ? 'its members are asked' : 'its owner is asked'
+    if (!isNote && key.changes > changesOf(rosters.get(id)) && groupSync.askForMissedChange(id, facts.from)) {
+      const next = charters.isAdmin(id) ? 'its members are asked' : 'its admins are asked'
       const what = `A member knows of a change of the group that has not arrived here; ${next}`
-      this.#device.report(new SignetError('withheld', what, { group: id }))
+      this.#parts.report(new SignetError('withheld', what, { group: id }))
     }
+    if (!isNote && key.version > charters.versionOf(id)) groupSync.ask(id, facts.from)
     missing.remove(outside)
-    groups.keys.noteUse(key, facts.device)
+    groupKeys.noteUse(key, facts.device)
     if (post.isForwarded && (await this.#isRenumbered(facts))) return true
     if (await history.noteRepeat(facts, repeats)) return true
     const isUnproven = wasMember === 'unproven'

@@ -1,4 +1,4 @@
-import { SignetError } from './errors.js'
+import { SignetError } from '../errors.js'
 
 /** @typedef {{ n: number, link: string }} LaneEnd */
 
@@ -11,30 +11,33 @@ const rangesMax = 8
  * Durable: `reused/TO`: {restoredMs, ranges: [{first, last}]}, where `restoredMs` names the restore for which the lane was last checked.
  */
 export class ReusedNumbers {
-  #device
+  static uses = /** @type {const} */ (['report', 'state'])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('../parts.js').Parts<typeof ReusedNumbers.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {string} to @param {number} first @param {number} last */
   add(to, first, last) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const ranges = [...(state.get(`reused/${to}`)?.ranges ?? []), { first, last }].slice(-rangesMax)
     state.set({ [`reused/${to}`]: { restoredMs: state.get('restoredMs'), ranges } })
   }
 
   /** Reports the messages that a further restore may have replaced. @param {string} to @param {LaneEnd} tail at the node */
   check(to, tail) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const [reused, lane] = [state.get(`reused/${to}`), state.get(`lane/${to}`)]
     if (!reused || reused.restoredMs === state.get('restoredMs') || tail.link === lane.link) return
-    const matching = reused.ranges.filter(({ first, last }) => first <= tail.n && tail.n <= last)
+    /** @type {{ first: number }[]} */
+    const matching = reused.ranges.filter((/** @type {any} */ { first, last }) => first <= tail.n && tail.n <= last)
     const first = Math.min(...matching.map((range) => range.first))
     if (first > lane.n) return
     this.add(to, first, lane.n)
     const what = `The cluster was restored again, and may have lost the messages n = ${first} to ${lane.n} to ${to}, which it had accepted`
-    this.#device.report(new SignetError('gap', what, { to }))
+    this.#parts.report(new SignetError('gap', what, { to }))
   }
 }

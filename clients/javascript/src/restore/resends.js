@@ -6,16 +6,18 @@
  * `moved/LINK`: {index, expires} of a message that was accepted again at another log index, which can happen without a new link.
  */
 export class Resends {
-  #device
+  static uses = /** @type {const} */ (['clock', 'messenger', 'rosters', 'state', 'unconfirmed', 'unsends'])
 
-  /** @param {import('./device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  #parts
+
+  /** @param {import('../parts.js').Parts<typeof Resends.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {string} earlier @param {number} [expires] */
   begin(earlier, expires) {
-    this.#device.state.set({ [`resent/${earlier}`]: { expires } })
+    this.#parts.state.set({ [`resent/${earlier}`]: { expires } })
   }
 
   /**
@@ -23,7 +25,7 @@ export class Resends {
    * @param {string} earlier @param {any} message of the outbox @param {{ link: string, index: number }} place
    */
   async finish(earlier, { to, group, expires, isErased }, place) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const isUnsent = isErased || state.get(`resent/${earlier}`)?.isUnsent
     // A message can get an earlier link back, and the rows must not form a cycle.
     state.set({ [`resent/${earlier}`]: { ...place, expires, isUnsent }, [`resent/${place.link}`]: null })
@@ -32,10 +34,10 @@ export class Resends {
 
   /** @param {{ to: string, group?: string }} message @param {{ link: string, index: number }} place */
   async #unsendAgain({ to, group }, place) {
-    const { messenger, client } = this.#device
-    messenger?.unconfirmed.dropDraft(place.link)
-    if (!group || messenger?.groups.rosters.isMember(group)) await messenger?.takeBack({ to, group, ...place })
-    client.erase(place).catch(() => {}) // It may be too late, or too early for a post.
+    const { messenger, unconfirmed, rosters, unsends } = this.#parts
+    unconfirmed?.dropDraft(place.link)
+    if (!group || rosters?.isMember(group)) await messenger?.takeBack({ to, group, ...place })
+    unsends.eraseLater(place)
   }
 
   /**
@@ -44,7 +46,7 @@ export class Resends {
    * @param {any} message of the outbox, with its earlier place @param {{ link: string, index: number }} place
    */
   async noteAcceptedAgain({ to, group, link, index, expires, isErased }, place) {
-    const { state } = this.#device
+    const { state } = this.#parts
     if (place.index > 0 && place.index !== index)
       state.set({ [`moved/${place.link}`]: { index: place.index, expires } })
     if (isErased && link === place.link) await this.#unsendAgain({ to, group }, place)
@@ -52,40 +54,40 @@ export class Resends {
 
   /** The log index that a message has now. @param {{ link: string, index: number }} place */
   indexOf({ link, index }) {
-    return this.#device.state.get(`moved/${link}`)?.index ?? index
+    return this.#parts.state.get(`moved/${link}`)?.index ?? index
   }
 
   /** Whether another message replaces this one, or is about to. @param {string} earlier */
   has(earlier) {
-    return Boolean(this.#device.state.get(`resent/${earlier}`))
+    return Boolean(this.#parts.state.get(`resent/${earlier}`))
   }
 
   /** The place of the message that has replaced this one, if any. @param {string} earlier */
   find(earlier) {
-    const { link, index } = this.#device.state.get(`resent/${earlier}`) ?? {}
+    const { link, index } = this.#parts.state.get(`resent/${earlier}`) ?? {}
     return link && { link, index }
   }
 
   /** The links of the messages that this one has replaced, directly or not. @param {string} link @returns {string[]} */
   earlierLinksOf(link) {
-    const rows = this.#device.state.under('resent/').filter(([, row]) => row.link === link)
+    const rows = this.#parts.state.under('resent/').filter(([, row]) => row.link === link)
     return rows.flatMap(([earlier]) => [earlier, ...this.earlierLinksOf(earlier)])
   }
 
   /** @param {string} link */
   noteUnsent(link) {
-    const { state } = this.#device
+    const { state } = this.#parts
     const row = state.get(`resent/${link}`)
     if (row && !row.link) state.set({ [`resent/${link}`]: { ...row, isUnsent: true } })
   }
 
   /** The message that has replaced this one was unsent. @param {string} earlier */
   drop(earlier) {
-    this.#device.state.set({ [`resent/${earlier}`]: null })
+    this.#parts.state.set({ [`resent/${earlier}`]: null })
   }
 
   dropExpired() {
-    const { state, clock } = this.#device
+    const { state, clock } = this.#parts
     for (const [link, { expires }] of state.under('resent/')) if (expires <= clock.reached) this.drop(link)
     for (const [link, { expires }] of state.under('moved/'))
       if (expires <= clock.reached) state.set({ [`moved/${link}`]: null })

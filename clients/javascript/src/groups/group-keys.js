@@ -4,7 +4,7 @@ import { hash, hex, number, random, unhex } from '../crypto.js'
 import { addresseesOf } from '../lineage.js'
 import { graceMs } from '../reading-keys.js'
 import { dayMs, fingerprintOf, isHexId } from '../values.js'
-import { changesOf, membersOf, ownerOf } from './rosters.js'
+import { changesOf, membersOf } from './rosters.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -17,35 +17,51 @@ const isNewer = (one, other) => ((one.position ?? 0) - (other.position ?? 0) || 
 
 /**
  * The keys of groups (docs/protocol.md, 17.3), under `groupkey/NAME`:
- * {group, secret, audience, announced, changes, by, made, came, position, isUsed, devices, superseded}.
+ * {group, secret, audience, announced, changes, version, by, made, came, position, isUsed, devices, superseded}.
  * `devices` are those that it is for, if this device has posted with it.
  */
 export class GroupKeys {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'charters',
+    'directory',
+    'inbox',
+    'messenger',
+    'posts',
+    'proposals',
+    'readers',
+    'rosters',
+    'self',
+    'sender',
+    'state'
+  ])
+
+  #parts
   #asked = new Set()
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').MessengerParts<typeof GroupKeys.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {string} name */
   find(name) {
-    return this.#device.state.get(`groupkey/${name}`)
+    return this.#parts.state.get(`groupkey/${name}`)
   }
 
+  /** @param {any} key */
   #put(key) {
-    this.#device.state.set({ [`groupkey/${nameOfKey(unhex(key.secret))}`]: key })
+    this.#parts.state.set({ [`groupkey/${nameOfKey(unhex(key.secret))}`]: key })
   }
 
   /** The devices of an erased member are left out like removed ones. @param {import('./rosters.js').Roster} roster */
   #recipientsOf(roster) {
-    return membersOf(roster).filter((who) => !this.#device.readers.of(who).isAbsent)
+    return membersOf(roster).filter((who) => !this.#parts.readers.of(who).isAbsent)
   }
 
   /** The present devices of these members, and the digests of them and of their encryption keys. @param {string[]} members */
   #audienceOf(members) {
-    const all = members.map((who) => ({ who, ...this.#device.readers.of(who) }))
+    const all = members.map((who) => ({ who, ...this.#parts.readers.of(who) }))
     const parts = all.flatMap(({ who, versions, able }) => [
       unhex(who),
       number(versions, 4),
@@ -60,13 +76,18 @@ export class GroupKeys {
     }
   }
 
-  /** One that only the present devices of the members have. A new one is sent to each. @param {string} group @param {import('./rosters.js').Roster} roster */
-  choose(group, roster) {
-    const { state, sender, self, inbox } = this.#device
-    const members = this.#recipientsOf(roster)
+  /**
+   * One that only the present devices of the members have. A new one is sent to each.
+   * @param {string} group @param {boolean} isNote a note also reaches those whom this device is about to remove
+   */
+  choose(group, isNote) {
+    const { state, sender, self, inbox, rosters, proposals, charters } = this.#parts
+    const roster = rosters.joined(group)
+    const unwanted = isNote ? [] : proposals.removals(group)
+    const members = this.#recipientsOf(roster).filter((who) => !unwanted.includes(who))
 
     const { devices, audience, announced } = this.#audienceOf(members)
-    const fits = (key) =>
+    const fits = (/** @type {any} */ key) =>
       key.group === group &&
       key.audience === audience &&
       key.announced === announced &&
@@ -78,10 +99,10 @@ export class GroupKeys {
     if (standing && !standing.devices) this.#put({ ...standing, devices: devices.map(fingerprintOf) })
     if (standing) return unhex(standing.secret)
     const secret = random(32)
-    const said = { group, audience, announced, changes: changesOf(roster) }
+    const said = { group, audience, announced, changes: changesOf(roster), version: charters.versionOf(group) }
     const origin = { by: self.key, made: Date.now(), came: Date.now(), position: inbox.begun }
     this.#put({ ...said, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
-    for (const who of members) sender.note(who, { what: 'key', ...said }, secret)
+    for (const who of members) sender.note(who, { what: 'key', ...said }, secret, { isGroupKey: true })
     return secret
   }
 
@@ -90,12 +111,12 @@ export class GroupKeys {
    * them. So they still open posts, but the next post gets a new key. Their positions no longer compare with those of newer keys.
    */
   retire() {
-    for (const [, key] of this.#device.state.under('groupkey/'))
+    for (const [, key] of this.#parts.state.under('groupkey/'))
       if (key.made > 0) this.#put({ ...key, made: 0, position: 0 })
   }
 
   /** @param {any} note @param {Uint8Array} secret @param {Facts} facts */
-  take({ group, audience, announced, changes, isResent }, secret, { device, time }) {
+  take({ group, audience, announced, changes, version, isResent }, secret, { device, time }) {
     if (secret.length !== 32 || this.find(nameOfKey(secret))) return
     const digests = {
       audience: isHexId(audience) ? audience : '',
@@ -106,11 +127,12 @@ export class GroupKeys {
       secret: hex(secret),
       ...digests,
       changes: Number.isSafeInteger(changes) ? changes : 0,
+      version: Number.isSafeInteger(version) ? version : 0,
       came: Date.now()
     }
     // The sender of a key that was asked for need not be its maker, so it is never used for a post.
     if (isResent) this.#put({ ...key, made: 0, position: 0 })
-    else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#device.inbox.begun })
+    else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#parts.inbox.begun })
   }
 
   /** When its maker posts with it, all have been sent it. @param {any} key @param {string} device */
@@ -120,9 +142,9 @@ export class GroupKeys {
 
   /** Asks those who are likely to have it. @param {string} group @param {string} name @param {string} author of a post that needs it */
   ask(group, name, author) {
-    const { sender, self, messenger } = this.#device
+    const { sender, self, messenger, charters } = this.#parts
     const note = { what: 'want', group, key: name }
-    for (const who of [author, ownerOf(group), self.permalink]) {
+    for (const who of [author, charters.active(group).admins[0] ?? author, self.permalink]) {
       if (this.#asked.has(name + who)) continue
       this.#asked.add(name + who)
       if (who === self.permalink) messenger.tellOwn(note)
@@ -136,17 +158,16 @@ export class GroupKeys {
    * @param {string} group @param {unknown} name @param {Facts} by
    */
   async answer(group, name, { from, device }) {
-    const { attachment, directory, messenger, readers, sender, self } = this.#device
-    const { rosters } = messenger.groups
+    const { attachment, directory, readers, sender, self, rosters } = this.#parts
     const key = typeof name === 'string' && this.find(name)
     if (key?.group !== group || device === self.key || !rosters.isMember(group, from)) return
-    const members = membersOf(rosters.find(group))
+    const members = membersOf(rosters.get(group))
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
     const addressees = addresseesOf(directory.known(from), device).map(fingerprintOf)
     const isEntitled =
       from === self.permalink ||
-      (key.devices?.some((each) => addressees.includes(each)) ??
-        this.#audienceOf(this.#recipientsOf(rosters.find(group))).audience === key.audience)
+      (key.devices?.some((/** @type {any} */ each) => addressees.includes(each)) ??
+        this.#audienceOf(this.#recipientsOf(rosters.get(group))).audience === key.audience)
     if (!isEntitled || !directory.known(from).devices.includes(device)) return
     sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret), {
       forDevice: device
@@ -158,15 +179,15 @@ export class GroupKeys {
    * @param {import('../clock.js').Times} time
    */
   forget(time) {
-    const { state, messenger } = this.#device
+    const { state, posts, rosters } = this.#parts
     const all = state.under('groupkey/')
     const newest = new Map()
     for (const [, key] of all)
       if (key.isUsed && (!newest.has(key.group) || isNewer(key, newest.get(key.group)))) newest.set(key.group, key)
-    const needed = new Set(messenger.posts.neededKeys)
+    const needed = new Set(posts.neededKeys)
     for (const [name, key] of all) {
       const isReplaced = newest.has(key.group) && isNewer(newest.get(key.group), key)
-      if (needed.has(name) || (!isReplaced && messenger.groups.rosters.isMember(key.group))) continue
+      if (needed.has(name) || (!isReplaced && rosters.isMember(key.group))) continue
       const superseded = earliest(key.superseded, time)
       if (hasPassed(superseded, lifeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
       else if (JSON.stringify(superseded) !== JSON.stringify(key.superseded)) this.#put({ ...key, superseded })

@@ -1,6 +1,7 @@
 import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { attempt, readLine, sortable, textOf } from '../values.js'
+import { readLine, sortable } from '../values.js'
+import { refusalIn } from './rooms.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -19,8 +20,9 @@ const isUnsend = ({ isQuiet, body }) => isQuiet && readLine(unbase64(body)).fiel
 
 /** What is needed to post a message of the outbox again. @param {any} message */
 function draftFrom(message) {
-  const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, repeats } = message
-  return { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, repeats }
+  const { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, quiet, repeats } =
+    message
+  return { to, type, contentType, body, thread, replyTo, time, expires, tag, group, file, isQuiet, quiet, repeats }
 }
 
 /** Names a link under which members may already have this post. @param {any} draft @param {string} link */
@@ -31,26 +33,41 @@ const repeating = (draft, link) =>
  * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
  * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, hadArrived}.
  *
- * A refused post is sent again if it is still unconfirmed when the owner has repaired the room.
+ * A refused post is sent again if it is still unconfirmed when an admin has repaired the room.
  */
 export class Unconfirmed {
-  #device
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'clock',
+    'closed',
+    'groupPosts',
+    'groupSync',
+    'history',
+    'posts',
+    'proposals',
+    'report',
+    'resends',
+    'rosters',
+    'sender',
+    'state'
+  ])
+
+  #parts
   /** The groups whose repair is under way. @type {Map<string, { retryMs: number, isScheduled?: boolean }>} */
   #repairing = new Map()
 
-  /** @param {import('../device.js').Device} device */
-  constructor(device) {
-    this.#device = device
+  /** @param {import('../parts.js').MessengerParts<typeof Unconfirmed.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
   }
 
   /** @param {any} message of the outbox @param {Place} place */
   add(message, place) {
-    const { state, messenger } = this.#device
+    const { state, posts } = this.#parts
     const { time, expires, group, membership } = message
     // After a crash, a whole batch can come back before its receipt.
-    if (messenger.posts.hasArrived(group, place.link) || messenger.posts.isOvertaken(group, { n: place.n, time }))
-      return
-    // A roster is not sent again, because the repair posts the present one. A refused leave goes to the owner instead.
+    if (posts.hasArrived(group, place.link) || posts.isOvertaken(group, { n: place.n, time })) return
+    // A roster is not sent again, because the repair posts the present one. A refused leave goes to an admin instead.
     const draft = membership ? undefined : draftFrom(message)
     state.set({ [keyOf(group, place)]: { draft, expires } })
   }
@@ -61,7 +78,7 @@ export class Unconfirmed {
    * @param {any} message of the outbox, with its earlier link @param {Place} place
    */
   addResent(message, place) {
-    const { state, messenger, resends } = this.#device
+    const { state, resends, posts } = this.#parts
     const { group, expires, isQuiet, isErased } = message
     const { link } = place
     const key = keyOf(group, place)
@@ -69,7 +86,7 @@ export class Unconfirmed {
     const isRepeatable = (!isQuiet || isUnsend(message)) && !isErased && !resends.has(message.link)
     const { draft, hadArrived } = state.get(earlier) ?? { draft: isRepeatable && draftFrom(message), hadArrived: true }
     state.set({ [earlier]: null })
-    if (link !== message.link && messenger.posts.hasArrived(group, link)) return // It has overtaken its receipt.
+    if (link !== message.link && posts.hasArrived(group, link)) return // It has overtaken its receipt.
     state.set({ [key]: { draft: draft ? repeating(draft, message.link) : undefined, expires, hadArrived } })
   }
 
@@ -82,10 +99,10 @@ export class Unconfirmed {
     const { id, group } = message
     if (!group || !isUnsend(message)) return
     const draft = draftFrom(message)
-    this.#device.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
+    this.#parts.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
     const what = 'The room bot has been removed, so the members still have a post that was unsent'
     const advice = 'Ask the operator to deploy the bot again. The unsend is repeated when the group works again.'
-    this.#device.report(new SignetError('delayed', what, { group, advice }))
+    this.#parts.report(new SignetError('delayed', what, { group, advice }))
   }
 
   /**
@@ -94,18 +111,18 @@ export class Unconfirmed {
    * @param {Facts} post
    */
   confirm({ group, link }) {
-    const { state, clock, messenger } = this.#device
+    const { state, clock, rosters, groupPosts } = this.#parts
     const rows = state.under(`unconfirmed/${group}/`)
     const at = rows.findIndex(([name]) => name.endsWith(link))
     const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
     for (const [name, { draft, hadArrived }] of done) {
       if (name.endsWith(link) || !draft) continue
-      if (isUnsend(draft) && messenger.groups.rosters.isMember(group)) messenger.groups.postAgain(draft)
+      if (isUnsend(draft) && rosters.isMember(group)) groupPosts.postAgain(draft)
       if (draft.isQuiet || hadArrived || draft.expires <= clock.reached) continue
       const what = 'A post has not come back from its room, so the members may not have it'
       const advice = 'The room bot may have been removed. Ask a member, and send the post again if it is missing.'
-      this.#device.report(new SignetError('gap', what, { group, tag: draft.tag, link: name.split(' ')[1], advice }))
+      this.#parts.report(new SignetError('gap', what, { group, tag: draft.tag, link: name.split(' ')[1], advice }))
     }
   }
 
@@ -115,33 +132,27 @@ export class Unconfirmed {
    * @param {string} group @param {number} postIndex The log index of the post, not that of the room's message.
    */
   repeatDeletedUnsends(group, postIndex) {
-    const { state, messenger } = this.#device
+    const { state, rosters, groupPosts } = this.#parts
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${group}/`)) {
       if (!(parseInt(name, 10) < postIndex)) return
-      if (isRefused || !draft || !isUnsend(draft) || !messenger.groups.rosters.isMember(group)) continue
+      if (isRefused || !draft || !isUnsend(draft) || !rosters.isMember(group)) continue
       state.set({ [`unconfirmed/${group}/${name}`]: null })
-      messenger.groups.postAgain(draft)
+      groupPosts.postAgain(draft)
     }
   }
 
   /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
-  async takeRefusal({ from, type, bytes, replyTo, private: isPrivate }) {
-    const { state, messenger, sender } = this.#device
-    const { groups } = messenger
-    if (
-      type !== 'Refusal' ||
-      isPrivate ||
-      attempt(() => JSON.parse(textOf(bytes)).sentence) !== 'Join this room first.'
-    )
-      return false
-    if (!groups.rosters.bots.includes(from)) return false
+  async takeRefusal(facts) {
+    const { state, sender, rosters, history, groupSync } = this.#parts
+    const { from, replyTo } = facts
+    if (refusalIn(facts) !== 'Join this room first.' || !rosters.bots.includes(from)) return false
     // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
     if (!replyTo || !state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo)))
       await sender.whenIdle(receiptMsMax)
     const rows = this.#markRefused(from, replyTo)
     for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
-      if (!groups.rosters.isMember(id)) {
-        groups.repeatLeave(id)
+      if (!rosters.isMember(id)) {
+        groupSync.repeatLeave(id)
         this.settle(id)
         continue
       }
@@ -150,13 +161,13 @@ export class Unconfirmed {
         continue
       }
       this.#repairing.set(id, { retryMs: repairRetryMsMin })
-      groups.requestRepair(id)
+      groupSync.requestRepair(id)
       const what =
-        'The room has refused a post or an unsend, which is sent again when the owner of the group has been online'
-      this.#device.report(new SignetError('delayed', what, { group: id }))
+        'The room has refused a post or an unsend, which is sent again when an admin of the group has been online'
+      this.#parts.report(new SignetError('delayed', what, { group: id }))
     }
     // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
-    return rows.length > 0 || !(await messenger.history.chats()).some(({ chat }) => chat === from)
+    return rows.length > 0 || !(await history.chats()).some(({ chat }) => chat === from)
   }
 
   /**
@@ -165,10 +176,8 @@ export class Unconfirmed {
    * @param {string} bot @param {string} link of the refused post. Release 0.2.0 does not name it, so every post counts as refused.
    */
   #markRefused(bot, link) {
-    const { state, messenger } = this.#device
-    const rows = state
-      .under('unconfirmed/')
-      .filter(([name]) => messenger.groups.rosters.find(groupOf(name))?.bot === bot)
+    const { state, rosters } = this.#parts
+    const rows = state.under('unconfirmed/').filter(([name]) => rosters.find(groupOf(name))?.bot === bot)
     const [named] = rows.find(([name]) => name.endsWith(link)) ?? []
     const isCovered = (/** @type {string} */ name) =>
       !link || (named && name <= named && groupOf(name) === groupOf(named))
@@ -179,21 +188,20 @@ export class Unconfirmed {
 
   /** The room still refuses posts. Another removal of the bot, or a restore, may have lost the repair. @param {string} id */
   async #retryRepair(id) {
-    const { attachment, messenger } = this.#device
+    const { attachment, groupSync } = this.#parts
     const repair = this.#repairing.get(id)
-    if (repair.isScheduled) return
+    if (!repair || repair.isScheduled) return
     repair.isScheduled = true
     await attachment.pause(repair.retryMs)
-    if (this.#device.closed || this.#repairing.get(id) !== repair) return
+    if (this.#parts.closed || this.#repairing.get(id) !== repair) return
     this.#repairing.set(id, { retryMs: Math.min(2 * repair.retryMs, repairRetryMsMax) })
-    messenger.groups.requestRepair(id)
+    groupSync.requestRepair(id)
   }
 
-  /** The owner has said who is a member. @param {string} id */
+  /** An admin has said who is a member. @param {string} id */
   settle(id) {
-    const { state, messenger, clock, resends } = this.#device
-    const { groups } = messenger
-    this.#repairing.delete(id)
+    const { state, clock, resends, proposals, groupPosts } = this.#parts
+    if (this.#repairing.delete(id)) proposals.advance(id)
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
       if (!isRefused) continue
       state.set({ [`unconfirmed/${id}/${name}`]: null })
@@ -201,19 +209,19 @@ export class Unconfirmed {
       const replaces = name.split(' ')[1]
       if (!draft.isQuiet) resends.begin(replaces, draft.expires)
       // If this identity is no longer a member, this reports the refusal.
-      groups.postAgain({ ...repeating(draft, replaces), replaces })
+      groupPosts.postAgain({ ...repeating(draft, replaces), replaces })
     }
   }
 
   /** The post was unsent. Its row stays, because the room's refusal may still arrive. @param {string} link */
   dropDraft(link) {
-    const { state } = this.#device
+    const { state } = this.#parts
     for (const key of state.keysUnder('unconfirmed/').filter((each) => each.endsWith(link)))
       state.shred({ [key]: { ...state.get(key), draft: undefined } })
   }
 
   dropExpired() {
-    const { state, clock } = this.#device
+    const { state, clock } = this.#parts
     for (const [name, { expires }] of state.under('unconfirmed/'))
       if (expires <= clock.reached) state.shred({ [`unconfirmed/${name}`]: null })
   }

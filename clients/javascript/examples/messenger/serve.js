@@ -1,0 +1,46 @@
+// Starts a development node with the bots that the messenger uses, and serves the page on this machine.
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { parseArgs } from 'node:util'
+import { serveSite } from './site.js'
+
+const usage = `Usage: node serve.js [--signet PROGRAM] [--data DIR] [--port N] [--ws N]
+The defaults are the signet on PATH, ./messenger-data, port 8000 for the page, and port 8083 for the node.`
+
+async function main() {
+  const text = /** @type {const} */ ({ type: 'string' })
+  const { values } = parseArgs({
+    options: { signet: text, data: text, port: text, ws: text, help: { type: 'boolean' } }
+  })
+  const { signet = 'signet', data = 'messenger-data', port = '8000', ws = '8083' } = values
+  if (values.help) return console.log(usage)
+  const room = [join(dirname(signet), 'bots/bot_room'), '/usr/lib/signet/bot_room'].find(existsSync)
+  if (!room) throw new Error('cannot find the room bot; install the Signet package, or name a build with --signet')
+
+  const env = { SIGNET_LOG_LEVEL: 'warn', ...process.env }
+  const node = spawn(signet, ['dev', '--json', '--no-echo', '--data', data, '--mqtt', '0', '--ws', ws], {
+    env,
+    stdio: ['ignore', 'pipe', 'inherit']
+  })
+  process.on('exit', () => node.kill())
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.kill())
+  node.on('close', (code) => process.exit(code ?? 1))
+  await once(node, 'spawn')
+  const [line] = await once(createInterface(node.stdout), 'line')
+  const nodeUrl = JSON.parse(line).listening?.find((/** @type {string} */ url) => url.startsWith('ws:'))
+  if (!nodeUrl) throw new Error(`the node has not started: ${line}`)
+
+  const bots = ['directory', 'approvals'].map((name) => fileURLToPath(new URL(`bots/${name}.py`, import.meta.url)))
+  for (const bot of [room, ...bots]) execFileSync(signet, ['bot', 'deploy', bot, '--data', data])
+  const address = /** @type {import('node:net').AddressInfo} */ ((await serveSite(Number(port), nodeUrl)).address())
+  console.log(`Open http://127.0.0.1:${address.port}/ in one browser profile for each person. Stop with Ctrl-C.`)
+}
+
+main().catch((error) => {
+  console.error(`Cannot start the messenger: ${error.message}\n${usage}`)
+  process.exit(1)
+})

@@ -1,0 +1,134 @@
+import { unhex } from '../crypto.js'
+import { presenceType } from '../signals.js'
+import { unique } from '../values.js'
+
+/** @typedef {import('../connection.js').Connection} Connection */
+
+/** So long a device that removes itself waits for its messages to leave. */
+const sendingMsMax = 5000
+
+/**
+ * Lists and removes the devices of this identity, and reports their changes.
+ *
+ * Durable: `reported/EVENT`, the version of the identity up to which a listener has had that event; and `removing/KEY`, until the
+ * groups have been told of that removal.
+ */
+export class OwnDevices {
+  static uses = /** @type {const} */ ([
+    'account',
+    'attachment',
+    'directory',
+    'emit',
+    'events',
+    'groupSync',
+    'invitations',
+    'messenger',
+    'onTheSide',
+    'readers',
+    'recoveryKeys',
+    'self',
+    'sender',
+    'signals',
+    'state'
+  ])
+
+  #parts
+  #hasUntoldChange = false
+
+  /** @param {import('../parts.js').Parts<typeof OwnDevices.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+  }
+
+  /** Oldest first. @returns {Promise<import('signet-client').OwnDevice[]>} */
+  async list() {
+    const { attachment, readers, self, directory, recoveryKeys, invitations } = this.#parts
+    const connection = await attachment.attached()
+    await readers.refresh(connection, [self.permalink])
+    const versions = await directory.fetch(connection, unhex(self.permalink))
+    const { devices, paper } = versions.at(-1)
+    /** @type {(key: string) => Promise<import('signet-client').OwnDevice>} */
+    const describe = async (key) => {
+      if (key === paper)
+        return {
+          key,
+          kind: 'recoveryKey',
+          readsHistory: readers.of(self.permalink).able.includes(key),
+          isInterrupted: recoveryKeys.isUnreturned(key)
+        }
+      const expires = invitations.expiryOf(key)
+      return expires === undefined || (await invitations.wasUsed(connection, key))
+        ? { key, kind: 'device' }
+        : { key, kind: 'invitation', expires }
+    }
+    const oldestFirst = unique(versions.flatMap((/** @type {any} */ each) => each.devices))
+    return Promise.all(oldestFirst.filter((key) => devices.includes(key)).map(describe))
+  }
+
+  /** @param {string} key */
+  async remove(key) {
+    const { attachment, messenger, self, account, state } = this.#parts
+    const connection = await attachment.attached()
+    await messenger?.catchUp(connection)
+    if (key === self.key) return this.#removeThisDevice(connection)
+    await this.#parts.onTheSide(connection, account.load(connection))
+    await state.save({ [`removing/${key}`]: true })
+    await self.change(connection, { remove: key })
+    this.#finishRemoval(key)
+    await account.save(connection)
+  }
+
+  /** @param {Connection} connection */
+  async #removeThisDevice(connection) {
+    const { groupSync, account, self, sender } = this.#parts
+    // No other device may be left to do this afterwards.
+    const links = await groupSync?.announceAll(self.key)
+    await account.save(connection, self.key)
+    await sender.whenIdle(sendingMsMax)
+    await self.change(connection, { remove: self.key, links }).catch((error) => {
+      if (error.code !== 'revoked_key') throw error // The node may close the connection before it answers.
+    })
+  }
+
+  /** @param {string} key */
+  #finishRemoval(key) {
+    const { directory, self, groupSync, state } = this.#parts
+    if (!directory.known(self.permalink).devices.includes(key)) groupSync?.announceAll(key)
+    state.set({ [`removing/${key}`]: null })
+  }
+
+  /** On a new connection. */
+  begin() {
+    for (const [key] of this.#parts.state.under('removing/')) this.#finishRemoval(key)
+    if (this.#hasUntoldChange) this.tellOthers()
+  }
+
+  /** The devices that are online would otherwise notice a change only within an hour. Older clients ignore this signal. */
+  tellOthers() {
+    const { attachment, signals, self } = this.#parts
+    const { connection } = attachment
+    this.#hasUntoldChange = !connection
+    if (connection) this.#parts.onTheSide(connection, signals.send([self.permalink], presenceType, 'devices'))
+  }
+
+  /** Reports each version of the identity once to the listeners, also if it was published while there were none. */
+  reportChanges() {
+    const { directory, self, state, events } = this.#parts
+    /** @type {{ devices: string[] }[]} */
+    const versions = directory.versions(self.permalink)
+    for (const event of ['device', 'deviceRemoved']) {
+      const reported = state.peek(`reported/${event}`)
+      // A new device starts with the version in which it has replaced its invitation.
+      const isStart = reported === undefined || self.stored.entry || self.stored.spent
+      const known = directory.known(self.permalink).versions
+      if (isStart && known > 0) state.set({ [`reported/${event}`]: known })
+      if (isStart || reported >= versions.length || !events.has(event)) continue
+      state.set({ [`reported/${event}`]: versions.length })
+      for (let i = reported; i < versions.length; ++i) {
+        const [having, lacking] = event === 'device' ? [versions[i], versions[i - 1]] : [versions[i - 1], versions[i]]
+        for (const device of having.devices)
+          if (!lacking.devices.includes(device)) this.#parts.emit(event, { who: self.permalink, device })
+      }
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import { base64, unbase64, unhex } from '../crypto.js'
+import { checkChain } from '../identity.js'
+import { temporary } from '../receiver.js'
+import { attempt } from '../values.js'
+import { initialCharter, readCharter } from './charter.js'
+
+/** @typedef {import('./charter.js').Charter} Charter */
+
+export const chartersANote = 50
+
+/** Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7). */
+export class CharterNotes {
+  static uses = /** @type {const} */ (['attachment', 'charters', 'directory', 'rosters'])
+
+  #parts
+
+  /** @param {import('../parts.js').MessengerParts<typeof CharterNotes.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Returns false if a charter was not taken, so that this device may have missed an earlier one.
+   * @param {string} id @param {any} note @param {string} from who has sent it from a current device
+   */
+  async take(id, note, from) {
+    const { charters, rosters } = this.#parts
+    if (!Array.isArray(note.charters) || note.charters.length > chartersANote) return true
+    const known = charters.rowOf(id).chain
+    const claims = note.charters.filter(
+      (/** @type {any} */ each) => each?.signature !== known[each?.number - 1]?.signature
+    )
+    if (claims.length === 0) return true
+    const chain = known.slice(0, claims[0].number - 1)
+    const isFromAdmin = charters.isAdmin(id, from)
+    // A former admin can sign another chain from the time of their office. A first charter conflicts only with another of the creator.
+    if (
+      chain.length < known.length &&
+      (note.proposal || !(isFromAdmin || (known.length === 1 && charters.isAdmin(id, known[0].by))))
+    )
+      return true
+    // Whoever is not a member yet cannot know who had left, or which devices were current.
+    const isTrusted = isFromAdmin || !rosters.isMember(id)
+    const vouchesForDevices = isTrusted || charters.remaining(id).successors.includes(from)
+    /** @type {Record<string, string[]>} */
+    const signers = {}
+    for (const claim of claims) {
+      const previous = chain.at(-1) ?? initialCharter(id)
+      const charter = readCharter(id, previous, claim)
+      const proof = charter && (await this.#proveDevice(charter, note.signers?.[charter.by]))
+      if (!charter || !proof || !(vouchesForDevices || charter.by === from || this.#isCurrentDevice(charter))) break
+      if (!isTrusted && !(await this.#wasEntitled(id, previous, charter, from))) break
+      chain.push(charter)
+      if (!(signers[charter.by]?.length > proof.length)) signers[charter.by] = proof
+    }
+    charters.merge(id, { chain, signers })
+    return chain.length === claims.at(-1).number
+  }
+
+  /** @param {string} id @param {Charter} previous @param {Charter} charter @param {string} from */
+  async #wasEntitled(id, previous, { by }, from) {
+    const { charters } = this.#parts
+    const { admins, successors } = charters.remaining(id, previous)
+    // An admin who has left may have signed it before, which matters only if no admin is left to repeat it.
+    if (previous.admins.includes(by))
+      return admins.includes(by) || (admins.length === 0 && [by, ...successors].includes(from))
+    await charters.refresh([...admins, ...successors])
+    return charters.maySucceed(id, by, previous)
+  }
+
+  /** @param {Charter} charter */
+  #isCurrentDevice({ by, device }) {
+    const { versions, devices } = this.#parts.directory.known(by)
+    return versions === 0 || devices.includes(device)
+  }
+
+  /**
+   * The versions of the signer's identity up to the one that has added the device, or undefined if none has.
+   * @param {Charter} charter @param {string[]} offered by the sender, for an identity that is erased
+   * @returns {Promise<string[] | undefined>}
+   */
+  async #proveDevice({ by, device }, offered) {
+    const { charters, attachment, directory } = this.#parts
+    await charters.refresh([by])
+    const connection = await attachment.attached()
+    const answer = await directory
+      .ask(connection, { which: 'byPermalink', byPermalink: unhex(by) })
+      .catch((/** @type {any} */ error) => {
+        if (connection.isOver || temporary.includes(error.code)) throw error
+      })
+    const proofIn = (/** @type {string[]} */ chain) => {
+      const added = checkChain(unhex(by), chain.map(unbase64)).findIndex((/** @type {any} */ each) =>
+        each.devices.includes(device)
+      )
+      return added < 0 ? undefined : chain.slice(0, added + 1)
+    }
+    return attempt(() => proofIn(answer.versions.map(base64))) ?? attempt(() => proofIn(offered))
+  }
+}

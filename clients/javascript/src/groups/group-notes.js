@@ -1,0 +1,199 @@
+// docs/protocol.md, sections 17.3 and 17.7.
+import { unbase64 } from '../crypto.js'
+import { attempt, dayMs, isGroupId, isHexId, unique } from '../values.js'
+import { CharterNotes } from './charter-notes.js'
+import { entryBytes, isGroupName, packed, unpacked } from './roster-entries.js'
+import { changesOf, formerMembersOf, isIn, membersOf, ownerOf } from './rosters.js'
+
+/**
+ * @typedef {import('../cutoff.js').Standing} Standing
+ * @typedef {import('../message.js').Facts} Facts
+ * @typedef {import('./roster-entries.js').Entry} Entry
+ */
+
+/** Handles the notes about a group, whether they were posted or sent directly. Durable: `doubt/ID`, the number of a charter that may be outdated. */
+export class GroupNotes {
+  static uses = /** @type {const} */ ([
+    'charters',
+    'clock',
+    'create',
+    'groupKeys',
+    'groupSync',
+    'lateMembers',
+    'posts',
+    'proposals',
+    'readers',
+    'rooms',
+    'rosters',
+    'self',
+    'sender',
+    'state',
+    'unannounced',
+    'unconfirmed'
+  ])
+
+  #parts
+  #charterNotes
+
+  /** @param {import('../parts.js').MessengerParts<typeof GroupNotes.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+    this.#charterNotes = parts.create(CharterNotes)
+  }
+
+  /**
+   * Nodes know who is in a group, so its changes are repeated outside the box, for a device that has lost the key.
+   * Returns whether the message that cannot be decrypted was such a change.
+   * @param {unknown} membership @param {Facts} facts @param {Standing} standing
+   */
+  async takeMembership(membership, facts, standing) {
+    const { rosters, charters, groupSync } = this.#parts
+    const [, suffix, count] = /^removed ([0-9a-f]{32}) (\d{1,10})$/.exec(String(membership)) ?? []
+    const id =
+      facts.group ?? rosters.ids.find((each) => each.endsWith(`/${suffix}`) && charters.mayAnnounce(each, facts.from))
+    const bytes = facts.group ? attempt(() => unbase64(membership)) : id && packed([[facts.to, Number(count)]])
+    if (!bytes?.length) return false
+    const bot = facts.group ? facts.to : rosters.get(id).bot
+    const [[who, own]] = unpacked(bytes)
+    const isOwnEntry = who === facts.from && bytes.length === entryBytes
+    const note = isOwnEntry && !isIn(own) ? { what: 'leave', count: own } : { what: 'roster', group: id, name: '', bot }
+    await this.takeNote(note, bytes, facts, standing)
+    // A new name may have been in the box.
+    if (rosters.isMember(id) && note.what === 'roster') groupSync.ask(id, facts.from)
+    return true
+  }
+
+  /** @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {Standing} standing */
+  async takeNote(note, bytes, facts, standing) {
+    const { groupKeys, groupSync, self, proposals, rosters, posts, charters, state } = this.#parts
+    const id = facts.group ?? note.group
+    if (!isGroupId(id)) return
+    const isProven = ['current', 'proven'].includes(standing)
+    if (note.what === 'charter' && !isProven && charters.isAdmin(id, facts.from))
+      state.set({ [`doubt/${id}`]: charters.current(id).number })
+    if (note.what === 'key') this.#takeKey(id, note, bytes, facts)
+    else if (note.what === 'want') await groupKeys.answer(id, note.key, facts)
+    else if (note.what === 'leave') this.#takeLeave(id, note.count, facts)
+    else if (note.what === 'who') await this.#answer(id, note, facts)
+    else if (note.what === 'roster') await this.#takeRoster(id, note, bytes, facts, isProven)
+    else if (note.what === 'charter' && !(isProven && (await this.#charterNotes.take(id, note, facts.from))))
+      groupSync.ask(id, facts.from)
+    if (note.proposal && facts.device === self.key) proposals.advance(id, note.proposal)
+    else if (!rosters.isMember(id)) proposals.advance(id) // The room no longer forwards the steps, so the proposals fail.
+    if (['key', 'roster', 'charter'].includes(note.what)) await posts.release(id)
+  }
+
+  /** @param {string} id @param {any} note @param {Uint8Array} secret @param {Facts} facts */
+  #takeKey(id, note, secret, facts) {
+    const { groupKeys, rosters, self, sender } = this.#parts
+    groupKeys.take(note, secret, facts)
+    // The sender has missed that we left. If we have been added again instead, it ignores this.
+    const count = rosters.find(id)?.counts[self.permalink]
+    if (count && !isIn(count) && !(note.changes >= changesOf(rosters.get(id))))
+      sender.note(facts.from, { what: 'leave', group: id, count })
+  }
+
+  /** Charters carry their signatures, so any member passes them on. @param {string} id @param {any} note @param {Facts} facts */
+  async #answer(id, note, { from }) {
+    const { rosters, self, charters, groupSync, lateMembers } = this.#parts
+    if (!rosters.find(id)?.counts[from]) return
+    const isMember = rosters.isMember(id, from)
+    if (from !== self.permalink && charters.isAdmin(id, from)) groupSync.repeatLeave(id)
+    const lacksCharter = note.charter !== undefined && note.charter !== charters.current(id).signature
+    if (lacksCharter && isMember) await charters.refresh(Object.keys(charters.rowOf(id).signers))
+    // A former member needs those that prove who has removed them.
+    if (lacksCharter && (isMember || charters.isAdmin(id))) groupSync.tellCharters(id, from)
+    const isInCharge = await charters.mayAnnounceNow(id, self.permalink)
+    // A client of 0.3.0 asks and believes only the creator.
+    if (!isInCharge && !(ownerOf(id) === self.permalink && note.charter === undefined)) return
+    const needsRepair = note.isRefused && isMember
+    if (needsRepair && note.hasLeft) lateMembers.add(id, [from])
+    if (needsRepair && isInCharge) groupSync.repair(id)
+    else if (needsRepair) groupSync.requestRepair(id)
+    const isPosted = needsRepair && isInCharge && rosters.isMember(id)
+    const isOutdated = note.changes !== changesOf(rosters.get(id)) || note.renamed < charters.rowOf(id).renamed
+    if (!isPosted && isOutdated) groupSync.tellRoster(id, from)
+  }
+
+  /** @param {string} id @param {number} count @param {Facts} facts */
+  #takeLeave(id, count, facts) {
+    const { rosters, charters, self, lateMembers, rooms, groupSync, proposals } = this.#parts
+    const { from, group } = facts
+    const known = rosters.find(id)?.counts[from]
+    const isInCharge = charters.mayAnnounce(id) && from !== self.permalink
+    if (known && count < known && group && isInCharge) return this.#takeOutdatedLeave(id, facts)
+    if (!isIn(known) || count - 1 !== known) return
+    const canPost = isInCharge && rosters.isMember(id)
+    // A direct note can overtake the member's last posts, so the cutoff waits for the roster to come back, as for a removal.
+    const isFinal = Boolean(group) || !(canPost || charters.current(id).successors.includes(self.permalink))
+    rosters.apply(id, { counts: { [from]: count } }, { isFinal })
+    if (isInCharge && !group) {
+      // A repair may have put the member back into the room.
+      lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
+      rooms.admit(id, [], [from])
+    }
+    if (!canPost) return
+    groupSync.unawaited(groupSync.postRoster(id, [[from, count]])) // for those who have been added since
+    // This fills the place of a successor, and takes an admin who has left out of the charter.
+    if (charters.isAdmin(id) && charters.current(id).number > 0 && !proposals.has(id))
+      groupSync.unawaited(proposals.add(id, {}))
+  }
+
+  /** The member has been added again meanwhile, but the `Leave` behind this post takes them out of the room. @param {string} id @param {Facts} facts */
+  #takeOutdatedLeave(id, { from, position }) {
+    const { rosters, self, lateMembers, groupSync } = this.#parts
+    if (!rosters.isMember(id, from) || position <= self.stored.joined?.old) return
+    lateMembers.add(id, [from])
+    groupSync.repair(id)
+  }
+
+  /** @param {string} id @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {boolean} isProven */
+  async #takeRoster(id, note, bytes, facts, isProven) {
+    const { charters, rosters, groupSync, self, unconfirmed, clock, state } = this.#parts
+    const { name, renamed, bot } = note
+    if (!isGroupName(name) || !isHexId(bot) || bytes.length % entryBytes !== 0) return
+    // The account snapshot can be ahead of the inbox, and show the author of a void proposal as an admin again.
+    const later = charters.rowOf(id).chain.slice(note.under ?? Infinity)
+    // A charter from a removed device may have made the proposal void. If not, its author announces the result.
+    const isDoubtful = note.under <= state.get(`doubt/${id}`) && facts.device !== self.key
+    const mayAnnounce =
+      !isDoubtful &&
+      later.every(({ admins }) => admins.includes(facts.from)) &&
+      (await charters.mayAnnounceNow(id, facts.from))
+    const known = rosters.find(id)?.counts ?? {}
+    const entries = unpacked(bytes)
+    const news = entries.filter(([who, count]) => !(count <= known[who]))
+    // A removed device may have removed a member in time. Without proof it adds nobody, and the admins are asked.
+    const isRemoval = (/** @type {Entry} */ [who, count]) =>
+      !isIn(count) && count <= known[who] + 1 && !charters.isAdmin(id, who)
+    const believed = entries.filter((entry) => mayAnnounce && (isProven || isRemoval(entry)))
+    const missesName = renamed > charters.rowOf(id).renamed && !(mayAnnounce && isProven)
+    if (missesName || news.some((entry) => !believed.includes(entry))) groupSync.ask(id, facts.from)
+    if (!mayAnnounce) return
+    // A name from the far future could never be replaced.
+    if (isProven && 1000 * renamed < clock.now + dayMs) charters.merge(id, { name, renamed })
+    rosters.apply(id, { name, bot, counts: Object.fromEntries(believed) }, { isFinal: true })
+    if (entries.some(([who, count]) => who === self.permalink && count < known[who])) groupSync.repeatLeave(id)
+    if (facts.group) this.#checkRoom(id, entries, facts, Boolean(note.proposal))
+    if (facts.group || !rosters.isMember(id) || !rosters.isMember(id, facts.from)) unconfirmed.settle(id)
+    if (facts.from !== self.permalink && news.length > 0 && isProven) await this.#repeatForOlderClients(id, news)
+  }
+
+  /** Repairs the room if it may lack a change of this device. @param {string} id @param {Entry[]} entries @param {Facts} facts @param {boolean} isProposal */
+  #checkRoom(id, entries, { device }, isProposal) {
+    const { unannounced, rosters, charters, self, groupSync } = this.#parts
+    unannounced.confirm(id, Object.fromEntries(entries))
+    // The room has carried out an outdated step, which the members ignore.
+    const wasOutdated = isProposal && entries.some(([who, count]) => isIn(count) !== rosters.isMember(id, who))
+    if (charters.mayAnnounce(id) && (device === self.key ? wasOutdated : unannounced.has(id))) groupSync.repair(id)
+  }
+
+  /** A client of 0.3.0 believes only the creator. @param {string} id @param {Entry[]} news */
+  async #repeatForOlderClients(id, news) {
+    const { self, rosters, charters, groupSync, readers } = this.#parts
+    if (ownerOf(id) !== self.permalink || !rosters.isMember(id)) return
+    const people = unique([...membersOf(rosters.get(id)), ...news.map(([who]) => who)])
+    await charters.refresh(people)
+    for (const who of people) if (readers.hasOlderMessenger(who)) groupSync.tellRoster(id, who)
+  }
+}

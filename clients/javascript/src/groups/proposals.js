@@ -1,0 +1,169 @@
+import { SignetError } from '../errors.js'
+import { mayBeUnawaited, sortable } from '../values.js'
+import { formerMembersOf, isIn } from './rosters.js'
+
+/** @typedef {import('./charters.js').Change & { group: string }} Proposal */
+
+/** A post names each person three times: inside its box, outside it, and for the room. */
+const entriesAProposal = 40
+
+/**
+ * Changes of a group that another admin could contradict. Such a change is posted one step at a time, and a step takes effect, also on
+ * this device, when the room forwards it. All members thus apply the same steps in the same order. A step that has lost against a
+ * concurrent one is made again from the new state.
+ *
+ * Durable: `proposal/NUMBER`, until all of the change holds or this identity may no longer make it.
+ */
+export class Proposals {
+  static uses = /** @type {const} */ ([
+    'backlog',
+    'charters',
+    'closed',
+    'groupSync',
+    'lateMembers',
+    'messenger',
+    'report',
+    'rooms',
+    'rosters',
+    'self',
+    'state'
+  ])
+
+  #parts
+  #lastNumber = 0
+  /** @type {Map<string, { resolve: (value?: unknown) => void, reject: (error: unknown) => void }>} */
+  #waiters = new Map()
+
+  /** @param {import('../parts.js').MessengerParts<typeof Proposals.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+  }
+
+  /** @param {string} [id] @returns {[string, Proposal][]} */
+  #of(id) {
+    return this.#parts.state.under('proposal/').filter(([, { group }]) => group === (id ?? group))
+  }
+
+  /** @param {string} id */
+  has(id) {
+    return this.#of(id).length > 0
+  }
+
+  /** The caller may be a message handler, so the inbox must not wait for it. */
+  get isAwaited() {
+    return this.#waiters.size > 0
+  }
+
+  /** The members whom this device is about to remove. @param {string} id */
+  removals(id) {
+    return this.#of(id).flatMap(([, { remove = [] }]) => remove)
+  }
+
+  /** Resolves when the change has taken effect. @param {string} id @param {import('./charters.js').Change} change */
+  async add(id, change) {
+    if (this.#parts.closed) throw this.#parts.closed
+    this.#lastNumber = Math.max(this.#lastNumber, Number(this.#of().at(-1)?.[0] ?? 0)) + 1
+    const name = sortable(this.#lastNumber)
+    const isIdle = !this.#of(id).some(([each]) => this.#waiters.has(each))
+    const done = new Promise((resolve, reject) => this.#waiters.set(name, { resolve, reject }))
+    this.#parts.state.set({ [`proposal/${name}`]: { ...change, group: id } })
+    // The change may only seem to hold already, so the inbox is read first. If that fails, `resume` takes the first step.
+    if (isIdle) mayBeUnawaited(this.#parts.messenger.readInbox().then(() => this.advance(id)))
+    this.#parts.backlog.letInboxContinue()
+    return done
+  }
+
+  /** A step may have been lost. Repeating one does no harm. */
+  resume() {
+    for (const id of new Set(this.#of().map(([, { group }]) => group))) this.advance(id)
+  }
+
+  /** Takes the next step of the group's oldest proposal. @param {string} id @param {string} [only] if it has this name */
+  advance(id, only) {
+    const [name, proposal] = this.#of(id)[0] ?? []
+    if (!name || name !== (only ?? name) || this.#parts.closed) return
+    try {
+      // If the post is refused, the change is kept for when the room works again.
+      if (
+        this.#postNextStep(name, proposal)?.catch((error) =>
+          this.#of(id).forEach(([each]) => this.#reject(each, error))
+        )
+      )
+        return
+      this.#waiters.get(name)?.resolve()
+      this.#waiters.delete(name)
+    } catch (/** @type {any} */ error) {
+      this.#reject(name, error)
+    }
+    this.#parts.state.set({ [`proposal/${name}`]: null })
+    this.advance(id)
+  }
+
+  /** @param {string} name @param {SignetError} error */
+  #reject(name, error) {
+    const waiter = this.#waiters.get(name)
+    this.#waiters.delete(name)
+    if (waiter) waiter.reject(error)
+    else if (!this.#parts.closed && error.code !== 'not_for_here') this.#parts.report(error)
+  }
+
+  /** Returns nothing if no step is left. @param {string} name @param {Proposal} proposal @returns {Promise<unknown> | undefined} */
+  #postNextStep(name, proposal) {
+    const { self, charters, rosters, groupSync, rooms, state, lateMembers } = this.#parts
+    const { group: id, add = [], remove = [], demote = [] } = proposal
+    const stepsDown = demote.includes(self.permalink)
+    const isOnlySteppingDown = stepsDown && demote.length === 1 && Object.keys(proposal).length === 2
+    if (isOnlySteppingDown && !charters.isAdmin(id)) return undefined
+    if (!rosters.isMember(id) || !(charters.isAdmin(id) || charters.maySucceed(id, self.permalink))) {
+      throw new SignetError(
+        'not_authorized',
+        'This identity is no longer an admin of the group, so a change was not completed',
+        { group: id }
+      )
+    }
+    const charter = charters.next(id, {
+      ...proposal,
+      // A concurrent charter would drop an admin who is not a member yet.
+      promote: proposal.promote?.filter((who) => rosters.isMember(id, who)),
+      demote: demote.filter((who) => isOnlySteppingDown || who !== self.permalink)
+    })
+    if (charter) return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
+
+    const { counts } = rosters.get(id)
+    const people = [...remove.filter((who) => isIn(counts[who])), ...add.filter((who) => !isIn(counts[who]))].slice(
+      0,
+      entriesAProposal
+    )
+    const renaming =
+      proposal.name !== undefined && proposal.name !== rosters.show(id).name && charters.renaming(id, proposal.name)
+    if (people.length > 0 || renaming) {
+      const admit = {
+        add: people.filter((who) => add.includes(who)),
+        remove: people.filter((who) => remove.includes(who))
+      }
+      return groupSync.postEntries(
+        id,
+        people.map((who) => [who, (counts[who] ?? 0) + 1]),
+        { ...renaming, proposal: name, under: charters.current(id).number },
+        admit
+      )
+    }
+
+    for (const who of add) groupSync.tellCharters(id, who)
+    for (const who of remove) if (counts[who]) groupSync.tellRoster(id, who)
+    // An earlier room bot ignores what a post admits.
+    if (remove.length > 0) lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
+    if (add.length + remove.length > 0) rooms.admit(id, add, remove)
+    // This also informs those whom a demoted admin has added in their last step, or another admin during a rename.
+    if (add.length + remove.length + demote.length > 0 || proposal.name !== undefined) groupSync.announce(id)
+    if (!stepsDown) return undefined
+    const last = { demote: [self.permalink], group: id }
+    state.set({ [`proposal/${name}`]: last })
+    return this.#postNextStep(name, last)
+  }
+
+  /** @param {Error} error */
+  end(error) {
+    for (const { reject } of this.#waiters.values()) reject(error)
+  }
+}

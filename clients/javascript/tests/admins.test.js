@@ -1,0 +1,331 @@
+// The admins of a group and their successors, also against a node that lies and members with modified clients.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { memoryStore } from 'signet-client'
+import { signCharter } from '../src/groups/charter.js'
+import { packed } from '../src/groups/roster-entries.js'
+import { changeAnswers, has, rowsOf, texts, watchDevices } from './messengers.js'
+import { replaceRoomBot, silentUrl, start } from './restores.js'
+import { until } from './support.js'
+
+const links = (...people) => people.map(({ permalink }) => permalink)
+
+/** Ann has created a group with Bob and Cat, who succeed her in this order. Dan is not in it. */
+async function startGroup(t) {
+  const started = await start(t)
+  const deviceOf = watchDevices(t)
+  const open = async (store = memoryStore(), more = {}) =>
+    Object.assign(await started.open({ marks: false, store, ...more }), { store })
+  const [ann, bob, cat, dan] = await Promise.all([open(), open(), open(), open()])
+  const { id } = await ann.createGroup('Team', links(bob, cat))
+  const operate = (...args) => started.node.run([...args, '--data', started.node.path('data')])
+  const viewOf = (me) => me.groups.find((group) => group.id === id)
+  let round = 0
+  /** Waits until exactly these people know each other as members, and read each other's posts. */
+  async function agree(members, admins, name = 'Team') {
+    const wanted = JSON.stringify([links(...members).sort(), links(...admins), name])
+    await until(() =>
+      members.map(viewOf).every((group) => JSON.stringify([group?.members, group?.admins, group?.name]) === wanted)
+    )
+    const posts = members.map(() => `post ${++round}`)
+    await Promise.all(members.map((me, i) => me.send(id, posts[i])))
+    for (const me of members) for (const post of posts) await has(me, post)
+  }
+  /** The room gets the first steps of these changes together, and neither admin knows of the other's. */
+  async function concurrently(...changes) {
+    await operate('bot', 'pause', 'room')
+    const results = []
+    for (const [me, change] of changes) {
+      results.push(
+        me.changeGroup(id, change).then(
+          () => 'done',
+          ({ code }) => code
+        )
+      )
+      await until(async () => (await rowsOf(me.store, 'unconfirmed/')).length > 0)
+    }
+    await operate('bot', 'resume', 'room')
+    return Promise.all(results)
+  }
+  await agree([ann, bob, cat], [ann])
+  return { ...started, open, deviceOf, operate, viewOf, agree, concurrently, id, ann, bob, cat, dan }
+}
+
+test('a second admin renames the group, adds a member and removes the creator, and a recovery restores that', async (t) => {
+  const { open, agree, viewOf, errors, id, ann, bob, cat, dan } = await startGroup(t)
+  const recoveryKey = await bob.makeRecoveryKey()
+  await assert.rejects(bob.changeGroup(id, { name: 'Mine' }), { code: 'not_authorized' })
+  for (const wrong of [
+    { demote: links(ann) },
+    { promote: links(dan) },
+    { name: 'x'.repeat(121) },
+    { remove: links(ann) }
+  ])
+    await assert.rejects(ann.changeGroup(id, wrong), { code: 'invalid_argument' })
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.changeGroup(id, { name: 'Crew', add: links(dan), remove: links(ann) })
+  await agree([bob, cat, dan], [bob], 'Crew')
+  await until(() => !viewOf(ann))
+  await bob.close()
+  const recovered = await open(undefined, { recoveryKey })
+  await recovered.changeGroup(id, { add: links(ann), promote: links(dan), demote: links(bob) })
+  await agree([ann, recovered, cat, dan], [dan], 'Crew')
+  assert.deepEqual(errors, [])
+})
+
+test('concurrent changes by two admins converge', async (t) => {
+  const { agree, concurrently, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  assert.deepEqual(
+    await concurrently([ann, { add: links(dan), promote: links(dan) }], [bob, { promote: links(cat), name: 'Crew' }]),
+    ['done', 'done']
+  )
+  const admins = viewOf(ann).admins[2] === dan.permalink ? [ann, bob, dan, cat] : [ann, bob, cat, dan]
+  await agree([ann, bob, cat, dan], admins, 'Crew')
+  const results = await concurrently([ann, { remove: links(bob) }], [bob, { remove: links(ann) }])
+  assert.deepEqual([...results].sort(), ['done', 'not_authorized'])
+  const remaining = admins.filter((each) => each !== (results[0] === 'done' ? bob : ann))
+  await agree(remaining, remaining, 'Crew')
+})
+
+/** Ann proposes to remove Cat, but Bob's demotion of Ann reaches the room first. */
+async function loseRemoval(t, { deviceOf, id, ann, bob, cat }) {
+  const { groupPosts } = deviceOf(ann).messenger
+  const postNote = groupPosts.postNote.bind(groupPosts)
+  t.mock.method(groupPosts, 'postNote', async (group, fields, ...rest) => {
+    if (fields.proposal) await bob.changeGroup(id, { demote: links(ann) })
+    return postNote(group, fields, ...rest)
+  })
+  await assert.rejects(ann.changeGroup(id, { remove: links(cat) }), { code: 'not_authorized' })
+}
+
+test('a removal that has lost against a demotion stays void after the demoting device is removed', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
+  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
+  await agree([ann, bob, cat, dan], [ann, bob])
+  await dan.close()
+  await loseRemoval(t, group)
+  await bob.send(id, 'the last post of this device') // The removal proves only the last batch.
+  const { key } = deviceOf(bob).self
+  await bob.close()
+  await tablet.removeDevice(key)
+  await tablet.send(id, 'afterwards')
+  const returned = await open(dan.store)
+  await has(returned, 'afterwards')
+  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat, dan).sort())
+})
+
+test('a removal that has lost against a demotion stays void on a device that reads it after a new promotion', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
+  await agree([ann, bob, cat], [ann, bob])
+  await has(tablet, 'post 6')
+  await tablet.close()
+  await loseRemoval(t, group)
+  await bob.changeGroup(id, { promote: links(ann) })
+  await bob.send(id, 'afterwards')
+  const returned = await open(tablet.store)
+  await has(returned, 'afterwards')
+  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
+})
+
+test('a member who is newer than the backup learns of a removal that could not reach them', async (t) => {
+  const { open, agree, backUp, restore, operate, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await operate('member', 'admission', 'closed') // so that Ann cannot publish Eve's identity again
+  backUp()
+  await operate('member', 'admission', 'open')
+  const eve = await open()
+  await ann.changeGroup(id, { add: links(eve) })
+  await until(() => viewOf(eve)) // She does not post, because the room's refusal of a resent post would tell her.
+  await eve.close()
+  await restore()
+  await ann.send(id, 'after the restore')
+  await has(bob, 'after the restore')
+  await ann.changeGroup(id, { remove: links(eve) })
+  await agree([ann, bob, cat], [ann])
+  await until(async () => (await rowsOf(ann.store, 'out/')).length === 0)
+  await operate('member', 'admission', 'open')
+  const returned = await open(eve.store)
+  await until(() => !viewOf(returned))
+})
+
+test('the last admin hands over when leaving, and the successor repairs a lost or restored room', async (t) => {
+  const { node, open, errors, agree, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
+  backUp()
+  await ann.leaveGroup(id)
+  await agree([bob, cat], [bob])
+  await bob.changeGroup(id, { add: links(dan) })
+  await agree([bob, cat, dan], [bob])
+  await ann.close()
+  await restore()
+  // Until the earlier admin returns, the room refuses the repair, and the successor forwards the posts.
+  await until(() => errors.some(({ what }) => /does not know this identity as an admin/.test(what)))
+  await until(async () => (await rowsOf(dan.store, 'restores'))[0].count > 0)
+  await cat.send(id, 'before the repair')
+  await has(dan, 'before the repair')
+  const returned = await open(ann.store)
+  await agree([bob, cat, dan], [bob])
+  await returned.close()
+  await replaceRoomBot(node)
+  await agree([bob, cat, dan], [bob])
+})
+
+test('after the erasure of the only admin, the first successor takes over and can add somebody new', async (t) => {
+  const { operate, agree, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.close()
+  await operate('member', 'erase', ann.permalink)
+  await assert.rejects(cat.changeGroup(id, { remove: links(bob) }), { code: 'not_authorized' })
+  assert.deepEqual([cat.groups[0].admins, cat.groups[0].successors], [[], links(bob, cat)])
+  await bob.changeGroup(id, { add: links(dan), remove: links(ann, cat) })
+  await agree([bob, dan], [bob])
+})
+
+test('a member who first connects after the erasure of the creator learns of the group from the others', async (t) => {
+  const { open, operate, ann, bob, dan } = await startGroup(t)
+  await dan.close()
+  const { id } = await ann.createGroup('Late', links(bob, dan))
+  await until(() => bob.groups.length === 2)
+  await ann.close()
+  await operate('member', 'erase', ann.permalink)
+  await bob.send(id, 'afterwards')
+  await has(await open(dan.store), 'afterwards')
+})
+
+test("a node's claim that the admin is erased promotes nobody", async (t) => {
+  const { deviceOf, agree, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+  const hide = (person) => (person.who === ann.permalink ? { ...person, versions: [], records: [] } : person)
+  const lie = changeAnswers(
+    t,
+    (topic, _, { people }) => topic === 'readers' && { changed: [ann.permalink.slice(0, 8)], people: people?.map(hide) }
+  )
+  for (const me of [bob, cat]) await me.send(id, `from ${me.permalink}`)
+  await has(bob, `from ${cat.permalink}`)
+  assert.deepEqual([viewOf(bob).admins, viewOf(cat).admins], [[], []])
+  // Neither an outsider nor the second successor can use the lie.
+  for (const me of [dan, cat]) {
+    const charter = signCharter(
+      id,
+      deviceOf(bob).messenger.charters.current(id),
+      { admins: links(me), successors: [] },
+      deviceOf(me).self
+    )
+    await deviceOf(me).sender.note(bob.permalink, { what: 'charter', group: id, charters: [charter] })
+  }
+  await bob.catchUp()
+  lie.restore()
+  for (const me of [ann, bob, cat]) await me.send(id, 'the lie has ended')
+  await agree([ann, bob, cat], [ann])
+})
+
+test('a successor, a former admin and a removed device cannot change the group, whatever the node forwards', async (t) => {
+  const { open, deviceOf, agree, id, ann, bob, cat, dan } = await startGroup(t)
+  const stolen = await open(undefined, { identity: await ann.addDevice() })
+  await ann.changeGroup(id, { promote: links(bob) })
+  await ann.changeGroup(id, { demote: links(bob) })
+  await stolen.close()
+  await ann.removeDevice(stolen.device)
+  await agree([ann, bob, cat], [ann])
+  const { charters, rosters, rooms, groupSync } = deviceOf(bob).messenger
+  const { chain } = charters.rowOf(id)
+  const sign = (signer, previous) =>
+    signCharter(id, previous, { admins: links(bob, dan), successors: [] }, deviceOf(signer).self)
+  const fork = sign(bob, chain[1])
+  const forgeries = [
+    [bob, [fork, sign(bob, fork)]],
+    [bob, [sign(bob, chain[2])]],
+    [bob, [{ ...sign(bob, chain[2]), by: ann.permalink }]],
+    [bob, [signCharter(id, chain[2], fork, { permalink: ann.permalink, pair: deviceOf(bob).self.pair })]],
+    [bob, chain.slice(0, 2)],
+    [bob, [null, 7, { number: -1, signature: '' }]],
+    [dan, [sign(stolen, chain[2])]]
+  ]
+  for (const [from, claimed] of forgeries) {
+    const { sender } = deviceOf(from)
+    sender.note(cat.permalink, { what: 'charter', group: id, charters: claimed })
+    await sender.note(
+      cat.permalink,
+      { what: 'roster', group: id, name: 'Taken', renamed: 9, bot: rosters.get(id).bot },
+      packed([[dan.permalink, 1]])
+    )
+  }
+  rooms.admit(id, [], links(ann))
+  await groupSync.postEntries(id, [[cat.permalink, 2]], {}, { remove: links(cat) })
+  await cat.catchUp()
+  await agree([ann, bob, cat], [ann])
+  assert.deepEqual(await rowsOf(dan.store, 'groupkey/'), [])
+})
+
+test('a post follows the changes in the inbox, also from a handler that blocks it', async (t) => {
+  const { open, id, ann, bob, cat, dan } = await startGroup(t)
+  await bob.close()
+  for (const text of ['first', 'second']) await ann.send(bob.permalink, text)
+  await ann.changeGroup(id, { remove: links(cat), add: links(dan) })
+  await until(() => dan.groups.length === 1)
+  const again = await open(bob.store)
+  const handled = []
+  again.on('message', async ({ text, group }) => {
+    if (text === 'first') await again.send(id, 'from the handler').then(() => again.emptyInbox())
+    if (!group) handled.push(text)
+  })
+  await has(dan, 'from the handler')
+  await until(() => handled.length === 2)
+  assert.deepEqual([handled, texts(cat).includes('from the handler')], [['first', 'second'], false])
+})
+
+test('a handler can await a change while further messages arrive, and a removed room bot refuses every change', async (t) => {
+  const { operate, agree, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await operate('bot', 'pause', 'room')
+  const handled = []
+  ann.on('message', async ({ text }) =>
+    handled.push(text === 'rename' ? await ann.changeGroup(id, { name: 'Crew' }) : text)
+  )
+  await cat.send(ann.permalink, 'rename')
+  await until(async () => (await rowsOf(ann.store, 'unconfirmed/')).length > 0)
+  await operate('status')
+  await cat.send(ann.permalink, 'meanwhile')
+  await operate('bot', 'resume', 'room')
+  await until(() => handled.includes('meanwhile'))
+  await operate('bot', 'remove', 'room', '--yes')
+  for (const name of ['One', 'Two']) await assert.rejects(ann.changeGroup(id, { name }), { code: 'not_for_here' })
+})
+
+test('an offline device that has missed its demotion changes nothing', async (t) => {
+  const { open, agree, errors, id, ann, bob, cat } = await startGroup(t)
+  const laptop = await open(undefined, { identity: await ann.addDevice() })
+  await laptop.close()
+  await ann.changeGroup(id, { promote: links(bob), demote: links(ann) })
+  const offline = await open(laptop.store, { url: await silentUrl(t), timeoutMs: 0 })
+  const interrupted = assert.rejects(offline.changeGroup(id, { remove: links(cat) }), { code: 'closed' })
+  await until(async () => (await rowsOf(laptop.store, 'proposal/')).length > 0)
+  await Promise.all([offline.close(), interrupted])
+  const online = await open(laptop.store)
+  await until(() => errors.some(({ code }) => code === 'not_authorized'))
+  await agree([online, bob, cat], [bob])
+})
+
+test('a change that is made before the first connection applies to what other admins have done meanwhile', async (t) => {
+  const { open, agree, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await ann.close()
+  await bob.changeGroup(id, { add: links(dan) })
+  const again = await open(ann.store, { timeoutMs: 0 })
+  await again.changeGroup(id, { remove: links(dan) })
+  await agree([again, bob, cat], [ann, bob])
+})
+
+test('a successor who connects learns that the only admin was erased', async (t) => {
+  const { open, operate, viewOf, ann, bob } = await startGroup(t)
+  await Promise.all([ann.close(), bob.close()])
+  await operate('member', 'erase', ann.permalink)
+  const again = await open(bob.store)
+  await until(() => viewOf(again).admins.length === 0)
+})
