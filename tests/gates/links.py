@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks that every relative link in the tracked Markdown files names a tracked file or directory, and an anchor that it has.
+Pages and headings that other files cite, for example in errors and help texts, must exist too.
 
 Usage: links.py SOURCE_DIR. Anchors are derived from headings as GitHub does it. Links to other sites are not fetched.
 """
@@ -21,6 +22,7 @@ LINK = re.compile(
     """,
     re.M | re.X,
 )
+CITATION = re.compile(r"(?:\b[Ss]ee ([A-Z][a-z ]+?) in )?(?<![\w/])(docs/[\w/-]+\.md)")
 
 
 def list_files(root):
@@ -72,7 +74,19 @@ def find_problems(pages, files):
                 yield f"{page}:{line}: {link}: {target} has no anchor #{anchor}"
 
 
+def find_wrong_citations(sources, pages):
+    for path, text in sorted(sources.items()):
+        for heading, page in CITATION.findall(re.sub(r'"\s*\n\s*"', "", text)):  # joins adjacent string literals
+            if page not in pages:
+                yield f"{path} cites {page}, which does not exist"
+            elif heading and f"# {heading}\n" not in pages[page]:
+                yield f'{path} cites "{heading}", which is not a heading of {page}'
+
+
 def finds_planted_problems():
+    citations = "See One in docs/a.md, see Two in docs/a.md, and docs/b.md"
+    if len(list(find_wrong_citations({"a.cpp": citations}, {"docs/a.md": "## One\n"}))) != 2:
+        return False
     good = "[a](b.md#11-a-title) [a](b.md#11-a-title-1) [a](..) [a](https://example.org/x) `[a](x)`\n```\n[a](x)\n```\n"
     bad = '[a](x.md) [a](b.md#comment) [a](#x) [`a`](../../b.md) ![a](x.png) <img src="x.png">\n[a]: x.md\n'
     other = "# 1.1 A `title`\n# 1.1 A title\n```sh\n# comment\n```\n"
@@ -85,6 +99,8 @@ def main():
     files = list_files(root)
     pages = {path: (root / path).read_text(encoding="utf-8") for path in files if path.endswith(".md")}
     problems = list(find_problems(pages, files))
+    others = files - set(pages) - {"tests/gates/links.py"}
+    problems += find_wrong_citations({path: (root / path).read_text(encoding="latin-1") for path in others}, pages)
     if not finds_planted_problems():
         problems.append("the check does not tell planted broken links from good ones")
     links = sum(1 for text in pages.values() for _ in relative_links(text))

@@ -1,4 +1,4 @@
-"""docs/layouts.md names every field where the compiler of the schemas puts it. Usage: layouts.py CAPNP; prints the lines that it lacks."""
+"""docs/reference/layouts.md names every field where the compiler of the schemas puts it. Usage: layouts.py CAPNP; prints the lines that it lacks."""
 import pathlib
 import re
 import subprocess
@@ -32,6 +32,6 @@ def lines(schema):
 
 
 expected = [line for schema in ("message", "identity", "session") for line in lines(schema)]
-missing = [line for line in expected if line not in (ROOT / "docs/layouts.md").read_text()]
+missing = [line for line in expected if line not in (ROOT / "docs/reference/layouts.md").read_text()]
 print("\n".join(missing))
 sys.exit(bool(missing) or len(expected) < 15)

@@ -111,7 +111,19 @@ groups:
         expr: signet_backup_overdue_seconds > 6 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "the scheduled backup to the bucket has not succeeded for six hours"
+          summary: "the scheduled backup has not succeeded for six hours"
+          next: "signet status on {{ $labels.instance }}"
+      - alert: SignetBackupUnreadable
+        expr: signet_backup_verification_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the newest backup could not be read back"
+          next: "signet status on {{ $labels.instance }}"
+      - alert: SignetRecoveryRecordOverdue
+        expr: signet_recovery_record_overdue_seconds > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "erasures have not reached the backup location for an hour"
           next: "signet status on {{ $labels.instance }}"
       - alert: SignetCertificateEnds
         expr: signet_certificate_left_seconds < 14 * 86400

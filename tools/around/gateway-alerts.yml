@@ -59,7 +59,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Readers at {{ $labels.instance }} leave messages unacknowledged"
-          next: "see Receive in docs/gateway.md"
+          next: "see Receive in docs/clients/gateway.md"
       - alert: SignetGatewayWebhooksFail
         expr: increase(signet_gateway_webhook_failures_total[15m]) > 0
         for: 30m
@@ -79,3 +79,9 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon"
           next: "renew it, and run: systemctl reload signet-gateway"
+      - alert: SignetGatewayBackupOverdue
+        expr: signet_gateway_backup_overdue_seconds > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been unable to back up its accounts for an hour"
+          next: "its log says why"

@@ -20,7 +20,7 @@ from chaos_cluster import Cluster
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
-LEDGER = SOURCE / "docs/evidence/ledger.csv"
+LEDGER = SOURCE / "tools/chaos/ledger.csv"
 RECOVERY_S = 10
 FIELDS = ["date", "commit", "harness", "seeds", "trials", "failures", "faults with effect", "minutes"]
 
@@ -232,7 +232,7 @@ def commit():
     """Of the tree, with a + if it was changed since (the evidence itself does not count)."""
     git = ["git", "-C", SOURCE]
     done = subprocess.run([*git, "rev-parse", "--short", "HEAD"], capture_output=True, text=True)
-    changed = subprocess.run([*git, "diff", "--quiet", "HEAD", "--", ".", ":!docs/evidence"], capture_output=True)
+    changed = subprocess.run([*git, "diff", "--quiet", "HEAD", "--", "."], capture_output=True)
     return (done.stdout.strip() or "unknown") + ("+" if changed.returncode else "")
 
 

@@ -1,24 +1,95 @@
-"""docs/bots.md: what it shows is built, run and compared as it stands there."""
+"""Builds and runs the examples of the bot guides and the bot reference, and compares their limits with the code."""
 import json
 import os
 import pathlib
 import re
+import runpy
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 from bot_process import BotProcess, request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-TEXT = (ROOT / "docs/bots.md").read_text()
-BLOCKS = re.findall(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", TEXT, re.M | re.S)
+DOCS = ROOT / "docs"
+
+
+def read_blocks(page):
+    return re.findall(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", page.read_text(), re.M | re.S)
+
+
+CPP_BLOCKS = read_blocks(DOCS / "bots/cpp.md")
+PROTOCOL_BLOCKS = read_blocks(DOCS / "reference/bot-protocol/README.md")
 
 
 def named(name):
-    return next(content for _, as_named, content in BLOCKS if as_named == name)
+    return next(content for _, as_named, content in PROTOCOL_BLOCKS if as_named == name)
+
+
+class PythonGuides(unittest.TestCase):
+    """Runs each Python block that has a file name. NAME.py needs a test_NAME.py in a guide, or a check_NAME here."""
+
+    def test_the_complete_examples_behave_as_described(self):
+        work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.object(sys, "path", [str(work), str(ROOT / "bots/python"), *sys.path]))
+        from signet_testing import World
+
+        for page in DOCS / "bots.md", *DOCS.glob("bots/*.md"):
+            for language, name, content in read_blocks(page):
+                if language == "python" and name:
+                    with open(work / name, "x") as file:
+                        file.write(content)
+        checked = {name.removeprefix("check_") for name in dir(self) if name.startswith("check_")}
+        for name in sorted(checked | {path.stem for path in work.glob("*.py")}):
+            with self.subTest(name):
+                example = runpy.run_path(str(work / f"{name}.py"))
+                if not name.startswith("test_") and not (work / f"test_{name}.py").exists():
+                    world = World(example["bot"])
+                    getattr(self, f"check_{name}")(world, world.user("alice"))
+                    world.check_replay()
+
+    def check_shout(self, world, alice):
+        alice.sends("hello")
+        alice.got("HELLO")
+
+    def check_clinic(self, world, alice):
+        alice.sends("monday 9:00")
+        alice.got("Booked for monday at 9:00.")
+        world.user("bob").sends("monday 9:00")
+        world.user("bob").got({"sentence": "That slot is taken."}, type="Refusal")
+
+    def check_tracker(self, world, alice):
+        alice.sends("A7")
+        self.assertEqual(alice.query("status", "order/A7"), "awaiting payment")
+
+    def check_expenses(self, world, alice):
+        alice.sends("Submit 7 120")
+        alice.sends("Approve 7 120")
+        alice.got("Paid 120.")
+
+    def check_digest(self, world, alice):
+        for command in "start", "stop":
+            alice.sends(command)
+            world.advance(7 * 86_400_000)
+        for _ in range(5):
+            alice.got("Good morning.")
+        alice.got_nothing()
+
+    def check_rates(self, world, alice):
+        world.config["token"] = "x"
+        world.services["rate"] = lambda request: (200, b"1.08", {})
+        alice.sends("rate")
+        alice.got("1.08")
+
+    def check_divide(self, world, alice):
+        alice.sends("0")
+        alice.got("Sorry, that failed.")
+        alice.sends("4")
+        alice.got("25")
 
 
 class Docs(unittest.TestCase):
@@ -28,13 +99,13 @@ class Docs(unittest.TestCase):
                            check=True, capture_output=True)
             project = pathlib.Path(work, "orders")
             project.mkdir()
-            for _, name, content in BLOCKS:
+            for _, name, content in CPP_BLOCKS:
                 if "." in name:
                     with open(project / name, "a") as file:
                         file.write(content)
             with open(project / "CMakeLists.txt", "a") as more:
                 more.write("signet_add_bot(talk talk.cpp SCHEMAS orders.capnp)\n")
-            commands = "".join(content for language, name, content in BLOCKS if language == "sh" and not name)
+            commands = "".join(content for language, name, content in CPP_BLOCKS if language == "sh" and not name)
             commands = "PATH=$SIGNET_BUILD:$PATH; trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n" + commands
             done = subprocess.run(["bash", "-e"], input=commands, cwd=project, env={**os.environ, "CMAKE_PREFIX_PATH": work + "/sdk"},
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
@@ -56,17 +127,18 @@ class Docs(unittest.TestCase):
     def test_the_limits_are_those_of_the_code(self):
         code = (ROOT / "bots/sdk/signet/turn.hpp").read_text()
         limits = {name: eval(value) for name, value in re.findall(r"constexpr std::size_t (\w+) = ([\d *]+);", code)}
-        shown = re.findall(r"\| (\d+)( KiB| B)? \| `(\w+_max)` \|", TEXT)
+        page = (DOCS / "reference/bot-limits.md").read_text()
+        shown = re.findall(r"\| (\d+)( KiB| B)? \| `(\w+_max)` \|", page)
         self.assertEqual({name: int(number) * (1024 if unit == " KiB" else 1) for number, unit, name in shown},
                          {name: value for name, value in limits.items() if not name.startswith(("error", "trace"))})
 
 
 class Deployed(unittest.TestCase):
-    """The commands under "Deploy" on three nodes, as they stand there; only the build is this one."""
+    """The commands under "Deploy to three nodes", as they stand there; only the build is this one."""
 
     def test_a_new_bot_is_deployed_upgraded_and_rolled_back_as_shown(self):
         build = os.environ["SIGNET_BUILD"]
-        commands = "".join(content for _, name, content in BLOCKS if name == "deploy")
+        commands = "".join(content for _, name, content in CPP_BLOCKS if name == "deploy")
         with tempfile.TemporaryDirectory() as work:
             subprocess.run(["cmake", "--install", build, "--component", "sdk", "--prefix", work + "/installed"],
                            check=True, capture_output=True)

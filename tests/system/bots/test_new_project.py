@@ -17,7 +17,7 @@ from cluster import wait_for  # noqa: E402
 from node import Node  # noqa: E402
 from visitors import ROLES, Client, codes, envelope  # noqa: E402
 
-GUIDE = HERE.parents[2] / "docs/typescript.md"
+GUIDE = HERE.parents[2] / "docs/bots/typescript.md"
 SDK_PACKAGES = HERE.parents[2] / "bots/typescript/node_modules"
 
 

@@ -83,6 +83,27 @@ class Patterns(Operating):
             r'(?s)"book flight" will be retried: HTTPError.*trip.py:\d+ in post',
         )
 
+    def test_a_cancelled_step_is_not_started_again_after_a_crash(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+
+        def answer(path, body):
+            if path == "/book/flight":
+                released.wait()
+            return 200, ""
+
+        self.found("a")
+        self.deploy("trip", service=self.serve_http(answer))
+        self.says("Oslo")
+        wait_for("the step", lambda: self.requests)
+        self.order("bot", "pause", "trip")  # so the cancellation is still waiting for its turn after the crash
+        self.order("bot", "cancel", "trip", "--user", self.permalink("alice"))
+        self.node.kill()
+        self.serving(self.node)
+        self.order("bot", "resume", "trip")
+        self.assertRegex(self.replies(1)[0], "^Not booked")
+        self.assertEqual([path for path, *_ in self.requests], ["/book/flight", "/undo/flight"])
+
     def test_an_approval_waits_through_a_restore(self):
         self.found("a")
         self.deploy("approval", manager=self.permalink("bob"))

@@ -1,4 +1,5 @@
 """An S3 server in memory, by default on loopback. It verifies every signature, and a test can replace any of its answers."""
+import base64
 import dataclasses
 import hashlib
 import http.server
@@ -49,6 +50,8 @@ def error(status: int, code: str, message: str = "") -> Answer:
 
 
 class FakeBucket:
+    page_keys = 0  # 0: PAGE_KEYS
+
     def __init__(self) -> None:
         self.versioned = False
         self.objects: dict[str, dict[str, bytes | None]] = {}  # versions, oldest first; None is a delete marker
@@ -138,6 +141,7 @@ class FakeBucket:
             for version, content in (self.objects[key].items() if versions else [("", self.newest(key))])
             if key.startswith(prefix) and (key, version) > after and (versions or content is not None)
         ]
+        page_keys = self.page_keys or PAGE_KEYS
         entries = [
             element("DeleteMarker", Key=encode(key), VersionId=version)
             if content is None
@@ -148,11 +152,11 @@ class FakeBucket:
                 Size=len(content),
                 LastModified=self.modified.get(key, ""),
             )
-            for key, version, content in rows[:PAGE_KEYS]
+            for key, version, content in rows[:page_keys]
         ]
-        fields = {"EncodingType": encoding, "IsTruncated": str(len(rows) > PAGE_KEYS).lower()}
-        if len(rows) > PAGE_KEYS:
-            key, version, _ = rows[PAGE_KEYS - 1]
+        fields = {"EncodingType": encoding, "IsTruncated": str(len(rows) > page_keys).lower()}
+        if len(rows) > page_keys:
+            key, version, _ = rows[page_keys - 1]
             fields |= {"NextContinuationToken": key, "NextKeyMarker": encode(key), "NextVersionIdMarker": version}
         return document("ListVersionsResult" if versions else "ListBucketResult", *entries, **fields)
 
@@ -222,6 +226,8 @@ class FakeS3(http.server.ThreadingHTTPServer):
             return error(403, "SignatureDoesNotMatch", str(signed))
         if signed["x-amz-content-sha256"] != hashlib.sha256(request.body).hexdigest():
             return error(400, "XAmzContentSHA256Mismatch")
+        if (md5 := signed.get("content-md5")) and base64.b64decode(md5) != hashlib.md5(request.body).digest():
+            return error(400, "BadDigest")
         return error(403, "RequestTimeTooSkewed") if abs(self.clock_ahead_s) > 900 else None
 
     def answer(self, request: Request) -> Answer:

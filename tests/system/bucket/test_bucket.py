@@ -31,7 +31,7 @@ class Disaster(BucketCase):
         self.talk("erase", "--as", "bob", "--index", erased)
         wait_for("the erasure", lambda: len(list(self.node.data.glob("files/*"))) == 1)
         self.expire_existing_backups()
-        done = self.try_backup("--json", node=nodes[1])
+        done = self.try_backup("--json", "--with-keys", node=nodes[1])
         self.assert_refused(done, 0, "all files are uploaded again")
         self.assertEqual(len(json.loads(done.stdout)["deleted"]), 1)
         self.assertEqual(len(self.stored("backups/")), 1)
@@ -101,7 +101,7 @@ class OneNode(BucketCase):
             lambda: self.send("bob", "bob", "later") and copy.status()["replica"]["beginning_index"] > taken_over_at,
             60,
         )
-        self.assertEqual([self.backup()["file"]], self.listed())
+        self.assertEqual([self.backup("--with-keys")["file"]], self.listed())
         self.assert_intact()
 
     def test_archives_continue_each_other_and_never_expire(self) -> None:

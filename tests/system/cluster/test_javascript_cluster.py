@@ -2,13 +2,15 @@
 import pathlib
 import subprocess
 import sys
+import tempfile
 import time
-import unittest
+import unittest.mock
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 from cluster import Cluster  # noqa: E402
-from processes import wait_for  # noqa: E402
+from node import make_certificate  # noqa: E402
+from processes import free_ports, wait_for  # noqa: E402
 
 # Alice sends as long as standard input is open; bob, who began at the last node, must read the same.
 PROGRAM = """
@@ -33,6 +35,25 @@ console.log(received.join() === [...sent, 'last'].join() ? 'the same' : `sent ${
 await Promise.all([alice.close(), bob.close()])
 """
 
+# The first leader is told to wait for an hour, so only its successor can send the second push.
+PUSH = """
+import { Signet, memoryStore } from 'signet-client'
+import { pushService } from './tests/push-service.js'
+import { until } from './tests/support.js'
+const [directory, port, ...url] = process.argv.slice(1)
+const service = await pushService(directory, Number(port))
+const [alice, bob] = await Promise.all([1, 2].map(() => Signet.open({ url, store: memoryStore() })))
+const { pushes } = await service.subscribe(bob, [429, { 'retry-after': '3600' }])
+await alice.send(bob.permalink, 'before')
+await until(() => pushes.length > 0)
+console.log('ready')
+await until(() => pushes.length > 1)
+await alice.send(bob.permalink, 'after')
+await until(() => pushes.at(-1).position === 2)
+console.log('woken')
+process.exit()
+"""
+
 
 class JavaScript(unittest.TestCase):
     def test_it_goes_on_at_another_node(self):
@@ -52,6 +73,19 @@ class JavaScript(unittest.TestCase):
                     wait_for(f"{name} catches up", lambda: cluster[name].replica().get("applied_index", 0) >= index)
                 program.stdin.close()
                 self.assertEqual(program.stdout.read(), "the same\n")
+
+    def test_a_new_leader_sends_the_push_that_its_predecessor_owed(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(unittest.mock.patch.dict("os.environ", SSL_CERT_FILE=make_certificate(directory)["certificate"]))
+        (port,) = free_ports(1)
+        push = {"hosts": [f"127.0.0.1:{port}"], "addresses": ["127.0.0.1"], "contact": "mailto:operator@example.org", "delay_ms": 100}
+        with Cluster("abc", {"push": push}) as cluster:
+            wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 4 for each in cluster.members))
+            command = [HERE.parents[2] / "clients/javascript/tests/run", "program", PUSH, directory, str(port)]
+            with subprocess.Popen([*command, *(each.url for each in cluster.followers())], text=True, stdout=subprocess.PIPE) as program:
+                self.assertEqual(program.stdout.readline(), "ready\n")
+                cluster.leader().kill()
+                self.assertEqual(program.stdout.read(), "woken\n")
 
 
 if __name__ == "__main__":

@@ -56,7 +56,7 @@ class ClientTest(unittest.TestCase):
 
 class Package(unittest.TestCase):
     def test_the_guide_shows_the_example(self) -> None:
-        self.assertIn((PROJECT / "examples/hello.cpp").read_text(), (SOURCE / "docs/cpp-client.md").read_text())
+        self.assertIn((PROJECT / "examples/hello.cpp").read_text(), (SOURCE / "docs/clients/cpp-client.md").read_text())
 
     def test_only_the_client_needs_openssl(self) -> None:
         def configure(components: str) -> None:

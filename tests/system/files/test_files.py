@@ -1,4 +1,4 @@
-"""Files at one node: bad input, lives and limits, HTTP, backups. docs/files.md."""
+"""Files at one node: bad input, lives and limits, HTTP, backups. docs/clients/files.md."""
 import http.client
 import json
 import os

@@ -1,4 +1,4 @@
-"""Requests to actors, queries, hooks and callbacks. docs/actors-http.md has the examples with curl."""
+"""Requests to actors, queries, hooks and callbacks. docs/bots/actors-http.md has the examples with curl."""
 
 import concurrent.futures
 import unittest

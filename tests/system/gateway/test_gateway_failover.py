@@ -7,6 +7,7 @@ import unittest
 from described_http import Client, texts
 from gateway_fixture import Gateway
 from cluster import Cluster, Member
+from desk import PROGRAM
 from mqtt_device import Device
 from processes import suspend, wait_for
 from talking import lines
@@ -42,6 +43,36 @@ class Failover(unittest.TestCase):
     def unread_bytes(self) -> int:
         members = lines(self.cluster.signet("member", "list", "--data", self.leader.data, "--json"))
         return next(each["waiting_bytes"] for each in members if each["who"] == self.client.account.permalink)
+
+    def test_a_node_that_is_behind_does_not_refuse_a_valid_callback(self) -> None:
+        self.start_gateway(self.follower.url)
+        at_leader, as_bob = ("--data", self.leader.data), ("--as", "bob", "--node", self.leader.url, "--json")
+        self.cluster.signet("bot", "deploy", PROGRAM, *at_leader)
+        self.cluster.signet("bot", "config", "desk", "callback_url=/callbacks/links/desk/", *at_leader)
+        self.cluster.wait_until_all_follow()
+        self.gateway.add_account("links", "--allow", "desk", "--callbacks")
+
+        def post(path):
+            return self.client.request("POST", path, status=None).status
+
+        def is_linked():
+            return next(
+                each["linked"] for each in self.leader.replica()["members"] if each["node"] == self.follower.name
+            )
+
+        wait_for("a connection for lookups", lambda: post("/callbacks/links/desk/" + "0" * 96) == 410)
+        self.hang(self.follower)
+        wait_for("the end of its link", lambda: not is_linked())
+        self.cluster.signet("send", "--to", "desk", "callback late", *as_bob)
+        (reply,) = lines(self.cluster.signet("inbox", "--follow", "--limit", 1, *as_bob))
+        others = [each for each in self.cluster.members if each is not self.follower]
+        for node in others:
+            self.hang(node)
+        self.follower.process.send_signal(signal.SIGCONT)
+        self.assertEqual(post(reply["text"]), 503)
+        for node in others:
+            node.process.send_signal(signal.SIGCONT)
+        self.assertIn(wait_for("an answer", lambda: (status := post(reply["text"])) != 503 and status, 60), (200, 202))
 
     def test_polling_stays_away_from_a_node_that_hangs(self) -> None:
         self.start_gateway(self.leader.url, self.follower.url)

@@ -48,6 +48,19 @@ class DeviceFile(MqttTest):
         self.assertEqual(self.subscriber(hub, "from/#").read(2), [("from/meter", b"1"), ("from/valve", b"1")])
         self.assertIn("exists with other settings", self.add(b"name,allow\nmeter,bob\n").stderr)
 
+    def test_a_repeat_replaces_the_password_of_an_account_that_was_not_saved(self):
+        arguments = b"name,allow\nsaved,bob\nunsaved,bob\n", "--passwords", "repeated.csv"
+        self.add(*arguments)
+        (self.node.home / "gateway/accounts/unsaved.json").unlink()
+        self.add(*arguments)
+        file = self.node.directory / "repeated.csv"
+        self.assertEqual(file.stat().st_mode & 0o077, 0)
+        accounts = [Account(**row) for row in csv.DictReader(file.read_text().splitlines())]
+        self.assertEqual([each.name for each in accounts], ["saved", "unsaved"])
+        self.gateway.restart()
+        for each in accounts:
+            self.connect(each).publish("to/bob", b"1")
+
     def test_a_bad_row_is_named_and_nothing_is_added(self):
         for row, cause in [
             (b"good,", "also on line 2"),

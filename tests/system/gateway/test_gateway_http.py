@@ -318,7 +318,8 @@ class Replies(HttpTest):
         self.assertEqual(texts(replies), sent)
 
     def test_a_keyed_actor_replies(self) -> None:
-        program = re.search(r"```python poll.py\n(.*?)```", (SOURCE / "README.md").read_text(), re.DOTALL)[1]
+        tutorial = (SOURCE / "docs/learn/tutorials/first-messages.md").read_text()
+        program = re.search(r"```python poll.py\n(.*?)```", tutorial, re.DOTALL)[1]
         (self.node.directory / "poll.py").write_text(program)
         self.node.signet("bot", "deploy", "poll.py", "--data", self.node.data)
         client = self.client(allow="poll")

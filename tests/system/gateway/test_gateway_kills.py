@@ -49,7 +49,7 @@ class Kills(GatewayTest):
             for direction, got in ("sent", self.sent[each.account.permalink]), ("received", each.received):
                 name = f"{type(each).__name__}, QoS {each.qos}, {direction}"
                 print(f"{name}: {len(set(got))} messages, {len(got) - len(set(got))} duplicates")
-                # docs/gateway.md, "Duplicates", has these two cases.
+                # docs/reference/gateway-delivery.md has these two cases.
                 may_repeat = each.qos == 1 or (type(each) is Paho and direction == "sent")
                 self.assertTrue(sorted(set(got) if may_repeat else got) == expected, name)
         print(f"{interrupted} of {KILLS} kills have interrupted messages")

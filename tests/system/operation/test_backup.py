@@ -1,4 +1,4 @@
-"""Backups that operators take while clients send, and what is made of them when the node is gone. See docs/backup.md."""
+"""Backups that operators take while clients send, and what is made of them when the node is gone. See docs/operate/backup.md."""
 import json
 import os
 import pathlib

@@ -48,8 +48,8 @@ class Guidance(unittest.TestCase):
     def test_restore_refuses_a_directory_and_creates_nothing(self):
         target = self.node.directory / "restored"
         said = self.refusal("restore", self.node.directory, "--data", target)
-        self.assertIn("it is a directory", said)
-        self.assertIn("docs/backup.md", said)
+        self.assertIn("has no complete backup", said)
+        self.assertIn("docs/operate/backup.md", said)
         self.assertFalse(target.exists())
 
     def test_every_column_of_the_member_list_has_a_label(self):
@@ -98,7 +98,7 @@ class OwnNode(Juggling):
         flip(whole_files(self.node)[0], 500)
         done = self.signet("verify", self.node.data, check=False)
         self.assertEqual(done.returncode, 1, done)
-        self.assertRegex(done.stdout, "REPAIRABLE: .*signet cluster files.*docs/files.md")
+        self.assertRegex(done.stdout, "REPAIRABLE: .*signet cluster files.*docs/operate/files.md")
 
 
 class ClusterChanges(unittest.TestCase):

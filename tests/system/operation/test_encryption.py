@@ -1,4 +1,4 @@
-"""What a stolen disk or backup shows of a node. docs/operations.md, "Encryption at rest"."""
+"""What a stolen disk or backup shows of a node. docs/security/encryption-at-rest.md."""
 import base64
 import hashlib
 import os
@@ -149,7 +149,7 @@ class Encryption(unittest.TestCase):
         del node.settings["storage.key_file"]
         for command in commands:
             self.refused(node, 73, "key.file", *command)
-        self.key.chmod(0o640)
+        self.key.chmod(0o644)
         self.refused(node, 73, "chmod 600", "log", node.data, "--key-file", self.key)
         self.assertEqual(fingerprint(node.data), before)
         self.assertFalse((node.directory / "backup").exists())

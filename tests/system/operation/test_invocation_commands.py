@@ -41,7 +41,7 @@ class Invocations(Desk, Operating):
             self.assertIn(f"desk_bot.py:{line_of(place)} ", shown[mode]["last_failure"]["line"])
             self.assertNotIn("message", shown[mode]["last_failure"])
         self.cluster.leader().kill()
-        self.cluster.leader()
+        (self.node,) = self.cluster.followers()  # the first one may have been elected, and killed
         for mode in STATES:
             with self.subTest(mode):
                 (killed,) = self.order("invocation", "kill", "desk", f"job/{mode}")

@@ -34,6 +34,14 @@ class Reference(unittest.TestCase, Workspace):
         cls.pages = {page.stem: page.read_text(encoding="utf-8") for page in (cls.directory / "pages").iterdir()}
         cls.commands = dict(section.split("\n\n", 1) for section in cls.pages["cli"].split("\n## ")[1:])
 
+    def test_the_pages_of_the_manual_are_current(self):
+        outdated = [
+            name
+            for name, text in self.pages.items()
+            if text != (SOURCE / f"docs/reference/{name}.md").read_text(encoding="utf-8")
+        ]
+        self.assertEqual(outdated, [], "run: tools/reference build-dev/signet docs/reference")
+
     def test_every_command_and_option_has_a_description(self):
         for command, section in self.commands.items():
             with self.subTest(command):

@@ -1,4 +1,4 @@
-"""docs/runbook.md: all its commands, in their order, in one shell. Only the ports are others."""
+"""docs/operate/runbook.md: all its commands, in their order, in one shell. Only the ports are others."""
 import os
 import pathlib
 import re
@@ -15,7 +15,7 @@ from node import SOURCE, binary  # noqa: E402
 
 class Runbook(unittest.TestCase):
     def test_the_first_year(self):
-        page = (SOURCE / "docs/runbook.md").read_text()
+        page = (SOURCE / "docs/operate/runbook.md").read_text()
         blocks = re.findall(r"^```(\w*)\n(.*?)^```", page, re.S | re.M)
         self.assertEqual({kind for kind, _ in blocks}, {"sh"})
         self.assertNotRegex(page, "`(signet|systemctl) ", "a command outside of a block is not run")

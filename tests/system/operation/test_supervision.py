@@ -28,6 +28,7 @@ BACKGROUND = [
     "growth-watch",
     "compaction",
     "reader-watch",
+    "push",
     "store-scrub",
 ]
 SIZER = """import pathlib, signet_bot

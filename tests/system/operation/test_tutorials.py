@@ -1,4 +1,4 @@
-"""Follows the README and every page of docs/tutorials as a reader would, in one shell. Only the ports differ.
+"""Follows the README and every page of docs/learn/tutorials as a reader would, in one shell. Only the ports differ.
 
 A block marked `sh` is run, and a block marked with a file name is saved. A block marked `text output` must match
 what the block before it printed, where … stands for any text.
@@ -23,7 +23,7 @@ import browser
 from cluster import free_ports, wait_for
 from node import SOURCE, binary
 
-TUTORIALS = SOURCE / "docs/tutorials"
+TUTORIALS = SOURCE / "docs/learn/tutorials"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)$|^```(\w*)(?: (\S+))?\n(.*?)^```$", re.M | re.S)
 BLOCK_TIMEOUT_S = 400
 MQTT, WEBSOCKET = "1883", "8083"  # the defaults, which commands use without naming them
@@ -205,18 +205,21 @@ class Tutorials(unittest.TestCase):
     def test_readme(self):
         Reader(self, SOURCE / "README.md").follow()
 
+    def test_first_messages(self):
+        self.reader("first-messages.md").follow()
+
     def test_python_actor(self):
         self.reader("python-actor.md").follow()
 
     def test_steps_guide(self):
-        Reader(self, TUTORIALS / "README.md", SOURCE / "docs/steps.md").follow(until="Steps")
+        Reader(self, TUTORIALS / "README.md", SOURCE / "docs/bots/steps.md").follow(until="Steps")
 
     def test_http_actors_guide(self):
-        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/actors-http.md")
+        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/bots/actors-http.md")
         reader.follow(until="Requests and queries")
 
     def test_workflow_guide(self):
-        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/workflows.md")
+        reader = Reader(self, TUTORIALS / "README.md", SOURCE / "docs/bots/workflows.md")
         reader.follow(until="Waits")
         (reader.directory / "test_shop.py").write_text(
             next(step[3] for step in reader.steps if step[2] == "test_shop.py")

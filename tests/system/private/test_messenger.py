@@ -1,4 +1,4 @@
-"""clients/javascript/examples/messenger as three people use it, each in a Chromium of their own; and tabs that share a store."""
+"""The browser store and the example pages in Chromium. clients/javascript/tests/messenger-page.test.js uses the messenger as people do."""
 import base64
 import json
 import os
@@ -12,7 +12,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import browser  # noqa: E402
-from node import SOURCE, Node, binary  # noqa: E402
+from node import SOURCE, Node  # noqa: E402
 
 CLIENT = SOURCE / "clients/javascript"
 
@@ -126,12 +126,6 @@ class Person(browser.Page):
         found = f"[...document.querySelectorAll('{selector}')].findLast((each) => each.textContent.includes({json.dumps(text)}))"
         self.wait(f"Boolean({found}) && ({found}.click(), true)", 60)
 
-    def delete(self, text):
-        """The others can see a message before its author's page offers to delete it, so this waits for the button."""
-        lines = "[...document.querySelectorAll('#messages li')]"
-        found = f"{lines}.find((line) => line.textContent.includes({json.dumps(text)}))?.querySelector('button')"
-        self.wait(f"Boolean({found}) && ({found}.click(), true)", 60)
-
     def text(self, selector):
         self.wait(f"document.querySelector('{selector}').textContent", 60)
         return self.run(f"document.querySelector('{selector}').textContent")
@@ -170,123 +164,6 @@ class Messenger(unittest.TestCase):
         page.fill("welcome", **fields)
         return page
 
-    def test_three_people_and_a_second_device(self):
-        self.assertLess(
-            len((SOURCE / "clients/javascript/examples/messenger/index.html").read_text().splitlines()),
-            300,
-        )
-        self.node.signet(
-            "bot",
-            "deploy",
-            pathlib.Path(binary()).parent / "bots/bot_room",
-            "--data",
-            self.node.data,
-        )
-        people = {name: self.person(profile=name) for name in ("Alice", "Bob", "Carol")}
-        alice, bob, carol = people.values()
-        for page in people.values():
-            for name, other in people.items():
-                if other is not page:
-                    page.fill("contact", called=name, address=other.text("#address"))
-        alice.click("#chats button", "Bob")
-        alice.sees("here now", "#about")
-        alice.fill("write", text="<b>Only</b> for you")
-        alice.sees("delivered")
-        bob.click("#chats button", "Alice (1)")
-        bob.sees("<b>Only</b> for you")
-        alice.sees("read")
-        alice.save_picture(photo := self.node.directory / "photo.png")
-        field = alice.ask("Runtime.evaluate", expression="document.getElementById('file')")["result"]["objectId"]
-        alice.ask("DOM.setFileInputFiles", objectId=field, files=[str(photo)])
-        bob.wait("document.querySelector('#messages img')?.naturalWidth === 900", 60)
-
-        for name in ("Bob", "Carol"):
-            alice.click("#choice label", name)
-        alice.fill("group", called="Class trip")
-        for page in people.values():
-            page.click("#chats button", "Class trip")
-        for page, text in (
-            (alice, "We meet at the station at eight."),
-            (bob, "I have the tickets."),
-            (carol, "See you there!"),
-            (alice, "Wrong chat"),
-        ):
-            page.fill("write", text=text)
-            for each in people.values():
-                each.sees(text)
-        alice.delete("Wrong chat")
-        for each in people.values():
-            each.sees("Wrong chat", really=False)
-        alice.sees("read (2)")
-        if "PICTURE" in os.environ:
-            alice.save_picture(os.environ["PICTURE"])
-
-        alice.click("#own summary")
-        alice.click("#invite")
-        laptop = self.person(code=alice.text("#secret"))
-        laptop.click("#chats button", "Class trip")
-        laptop.sees("I have the tickets.")
-        laptop.fill("write", text="From the laptop")
-        for each in people.values():
-            each.sees("From the laptop")
-        bob.sees("Alice has a new device", "#notice")
-        self.assertEqual([each.complaints for each in (alice, bob, carol, laptop)], [[]] * 4)
-        laptop.click("#own summary")
-        laptop.click("#devices button", "Remove")
-        alice.sees("This device was removed", "#notice")
-
-        tab = bob.ask("Target.createTarget", url=self.url)["targetId"]
-        bob.sees("offline", "#me")
-        bob.ask("Target.closeTarget", targetId=tab)
-        bob.sees("offline", "#me", really=False)
-        bob.fill("write", text="The first tab again")
-        laptop.sees("The first tab again")
-
-    def test_the_owner_of_a_group_loses_the_only_device_recovers_and_changes_the_members(
-        self,
-    ):
-        self.node.signet(
-            "bot",
-            "deploy",
-            pathlib.Path(binary()).parent / "bots/bot_room",
-            "--data",
-            self.node.data,
-        )
-        bob, carol = self.person(profile="Bob"), self.person(profile="Carol")
-        with Person(self.url) as lost:
-            lost.fill("welcome", profile="Alice")
-            lost.click("#own summary")
-            lost.click("#paper")
-            recovery_key = lost.text("#secret")
-            for name, other in (("Bob", bob), ("Carol", carol)):
-                lost.fill("contact", called=name, address=other.text("#address"))
-            lost.click("#choice label", "Bob")
-            lost.fill("group", called="Choir")
-            for page in (lost, bob):
-                page.click("#chats button", "Choir")
-            lost.fill("write", text="Before the loss")
-            bob.sees("Before the loss")
-
-        alice = self.person(code=recovery_key)
-        alice.click("#chats button", "Choir")
-        alice.click("#roster button", "Add Carol")
-        carol.click("#chats button", "Choir")
-        for page, text in (
-            (alice, "I am back"),
-            (bob, "Welcome back"),
-            (carol, "Thank you for adding me"),
-        ):
-            page.fill("write", text=text)
-            for each in (alice, bob, carol):
-                each.sees(text)
-        alice.sees("Before the loss", really=False)
-        alice.click("#roster button", "Remove Bob")
-        alice.sees("Add Bob", "#roster")
-        alice.fill("write", text="Without Bob")
-        carol.sees("Without Bob")
-        bob.sees("Without Bob", really=False)
-        self.assertEqual([each.complaints for each in (alice, bob, carol)], [[]] * 3)
-
     def test_older_messages_are_loaded_on_request(self):
         page = self.person(profile="Alice")
         page.text("#address")
@@ -304,8 +181,10 @@ class Messenger(unittest.TestCase):
     def test_a_message_that_cannot_be_decrypted_is_shown_as_missing(self):
         page = self.person(profile="Alice")
         page.text("#address")
+        page.ask("Page.navigate", url=self.url.replace("messenger/", "chat.html"))
+        page.wait("document.querySelector('code')?.textContent.length === 64", 60)
         page.run(MISSING % self.node.ws)
-        page.ask("Page.reload")
+        page.ask("Page.navigate", url=self.url)
         page.click("#chats button")
         page.sees("is missing: this device has no key for it")
 

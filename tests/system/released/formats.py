@@ -19,7 +19,7 @@ FORMAT_NUMBERS = {
     "JavaScript store": ("clients/javascript/src/store-format.js", r"[fF]ormat = '?(\d+)"),
     "gateway store": ("gateway/store/store.cpp", r'\bversion = "(\d+)"'),
     "gateway account": ("gateway/accounts/settings.hpp", r"\bformat = (\d+)"),
-    "gateway backup": ("gateway/accounts/key_backup.cpp", r'"signet-gateway-backup-v(\d+)'),
+    "gateway backup": ("storage/backup/encrypted_document.cpp", r'"-v(\d+)'),
 }
 
 

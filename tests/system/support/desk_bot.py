@@ -45,7 +45,7 @@ async def work(c):
     elif c.text == "fresh":
         c.validate(c.now_ms - int(c.header("signet-received-ms")) < 1000, "It has waited.")
     elif c.text.startswith("callback"):
-        c.reply(c.callback("Decide", int(c.text.split()[1])))
+        c.reply(c.callback("Decide", int((c.text.split()[1:] or [HOUR_MS])[0])))
         c.state = await c.signal("Go" if c.text.endswith("Go") else "Decide")
         return
     elif c.text == "progress":

@@ -10,6 +10,7 @@ from .asking import SCRIPTS, Load, ask
 from .programs import NODEJS
 from .servers import Signet
 
+CLIENT = SOURCE / "clients/javascript"
 BOTS = {
     "counter": SOURCE / "bots/python/counter.py",
     "caller": pathlib.Path(__file__).with_name("caller_bot.py"),
@@ -31,6 +32,6 @@ def deploy(node: Signet, name: str) -> str:
     return wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
 
 
-def measure(name: str, load: Load) -> dict[str, float]:
+def measure(name: str, load: Load, client: pathlib.Path = CLIENT) -> dict[str, float]:
     with Signet() as node:
-        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", node.ws, deploy(node, name)], load, node.process.pid)
+        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", client, node.ws, deploy(node, name)], load, node.process.pid)

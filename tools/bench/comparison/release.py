@@ -9,17 +9,17 @@ from .plan import Plan
 from .servers import BATCH, Signet, bench
 
 WORKLOADS = {
-    "1 → 1, batches of 64": ({"batch": BATCH, "window": 32}, aims.CPU_BATCHED),
+    "1 → 1, batches of 64": ({"batch": BATCH, "window": 32}, aims.BATCHES),
     "1 → 16, batches of 64": ({"batch": BATCH, "window": 8, "fan_out": 16}, None),
-    "50 → 50, single messages": ({"batch": 1, "window": 2, "pairs": 50}, aims.CPU_SINGLE),
-    "one message at a time": ({"batch": 1, "window": 1}, aims.CPU_ALONE),
+    "50 → 50, single messages": ({"batch": 1, "window": 2, "pairs": 50}, None),
+    "one message at a time": ({"batch": 1, "window": 1}, None),
 }
 
 
 def baseline() -> str:
     found = shutil.which(os.environ.get("BASELINE", ""))
     if not found:
-        sys.exit("compare: BASELINE must name a signet program; the aims refer to release 0.2.0")
+        sys.exit("compare: BASELINE must name a signet program; the aims refer to release 0.3.0")
     return os.path.abspath(found)
 
 
@@ -51,6 +51,6 @@ def run(plan: Plan) -> aims.Results:
         this, other = plan.alternate([None, baseline()], lambda program: measure(program, options, plan)).values()
         rows.append(row(title, this, other))
         if aim:
-            results[aim] = ratios(column(this, "server_us"), column(other, "server_us"))
+            results[aim] = ratios(column(this, "received_per_s"), column(other, "received_per_s"))
     print_table(rows)
     return results

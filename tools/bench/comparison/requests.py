@@ -1,4 +1,8 @@
 """The section `requests`: users ask a counter and wait for the reply, on Signet and on Restate."""
+import os
+import pathlib
+from typing import Callable
+
 from . import aims, python_bots, restate
 from .asking import Load
 from .figures import column, median, print_table, ratios, spread
@@ -16,7 +20,10 @@ def prepare() -> None:
 
 def compare(name: str, plan: Plan, load: Load) -> list[float]:
     """Prints the table for the bot and the virtual object of that name, and returns the ratio of each round."""
-    systems = {SIGNET: python_bots.measure, RESTATE: restate.measure}
+    systems: dict[str, Callable[[str, Load], dict[str, float]]] = {
+        SIGNET: python_bots.measure,
+        RESTATE: restate.measure,
+    }
     rounds = plan.alternate(systems, lambda side: systems[side](name, load))
     rates = {side: column(runs, "per_s") for side, runs in rounds.items()}
     digits = 1 if min(rates[RESTATE]) < 10 else 0
@@ -40,4 +47,10 @@ def compare(name: str, plan: Plan, load: Load) -> list[float]:
 
 
 def run(plan: Plan) -> aims.Results:
-    return {aims.REQUESTS: compare("counter", plan, Load(3 * plan.seconds))}
+    load = Load(3 * plan.seconds)
+    results = {aims.REQUESTS: compare("counter", plan, load)}
+    if earlier := os.environ.get("BASELINE_CLIENT"):
+        clients = [python_bots.CLIENT, pathlib.Path(earlier)]
+        this, other = plan.alternate(clients, lambda client: python_bots.measure("counter", load, client)).values()
+        results[aims.CLIENT_CPU] = ratios(column(this, "client_us"), column(other, "client_us"))
+    return results

@@ -62,12 +62,15 @@ class Signet(Node):
 
 
 class ThreeNodes(Cluster):
-    def __init__(self) -> None:
+    def __init__(self, program: str | None = None) -> None:
+        self.program = program
         super().__init__(
             "abc", {"node": {"echo_bot": False}, "limits": LIMITS_FOR_LOAD, "storage": {"map_bytes": 16 << 30}}
         )
 
     def start(self, tries: int = 3) -> None:
+        for each in self.members:
+            each.program = self.program
         super().start(tries)
         for each in self.members:
             each.wait_until_listening(each.mqtt)

@@ -185,7 +185,7 @@ class Environment:
         node.start()
 
     def restart_exited_nodes(self) -> None:
-        """Does what docs/operations.md says for each exit code that the present fault explains."""
+        """Does what docs/reference/node.md says for each exit code that the present fault explains."""
         for node in self.cluster.nodes:
             if node.process is None or node.running():
                 continue

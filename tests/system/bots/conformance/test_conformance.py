@@ -1,4 +1,4 @@
-"""The rules of docs/bots.md, docs/actors.md, docs/invocations.md and docs/workflows.md, in every test environment and on a node with every SDK.
+"""The rules of docs/bots.md, in every test environment and on a node with every SDK.
 
 The test environments have no processes, network, secrets, signatures or operator commands. The other tests in tests/system/bots check
 the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.

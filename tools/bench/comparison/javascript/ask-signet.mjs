@@ -1,8 +1,9 @@
-// Users of the JavaScript client ask a counter bot: node ask-signet.mjs URL BOT_PERMALINK TEXT USERS WARMUP_SECONDS SECONDS
-import { Signet, memoryStore } from '../../../../clients/javascript/src/node.js'
+// Users of the JavaScript client ask a counter bot: node ask-signet.mjs CLIENT_DIRECTORY URL BOT_PERMALINK TEXT USERS WARMUP_SECONDS SECONDS
+import { pathToFileURL } from 'node:url'
 import { measure } from './users.mjs'
 
-const [url, bot, text, ...numbers] = process.argv.slice(2)
+const [directory, url, bot, text, ...numbers] = process.argv.slice(2)
+const { Signet, memoryStore } = await import(pathToFileURL(`${directory}/src/node.js`).href)
 const [count, warmupSeconds, seconds] = numbers.map(Number)
 
 function asker(client) {
