@@ -24,6 +24,24 @@ const serverUnavailable = 0x88
 const unavailableAdvice =
   'The node may lack a quorum, be overloaded, or have no free space for a new identity. Try again later, or ask the operator to run: signet status'
 
+/**
+ * Runs `work`, and runs it again on the next connection if its own ends first, so it must be safe to repeat. The client itself ends
+ * connections after a restore of the cluster. A node's false answer is for the caller to see.
+ * @template T @param {Pick<Attachment, 'attached' | 'pause'>} attachment @param {(connection: Connection) => Promise<T>} work
+ * @returns {Promise<T>}
+ */
+export async function withConnection(attachment, work) {
+  for (const until = performance.now() + connectMsMax; ; await attachment.pause(10)) {
+    const connection = await attachment.attached()
+    try {
+      return await work(connection)
+    } catch (/** @type {any} */ error) {
+      const isInterrupted = connection.isOver && interruptions.includes(error.code) && error.code !== 'untrue'
+      if (!isInterrupted || performance.now() > until) throw error
+    }
+  }
+}
+
 /** Keeps a device attached to one of its nodes. */
 export class Attachment {
   static uses = /** @type {const} */ ([

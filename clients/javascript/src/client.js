@@ -1,4 +1,4 @@
-import { connectMsMax } from './attachment.js'
+import { connectMsMax, withConnection } from './attachment.js'
 import { hex, ready, unhex } from './crypto.js'
 import { Device } from './device.js'
 import { Events } from './events.js'
@@ -109,8 +109,9 @@ export class Signet {
     return this.#device.messenger
   }
 
-  #attached () {
-    return this.#device.attachment.attached()
+  /** @template T @param {(connection: import('./connection.js').Connection) => Promise<T>} work */
+  #attached (work) {
+    return withConnection(this.#device.attachment, work)
   }
 
   on (event, listener) {
@@ -147,13 +148,13 @@ export class Signet {
 
   async setProfile (profile) {
     this.#open.self.wishProfile(profile)
-    await this.#device.self.publishProfile(await this.#attached())
+    await this.#attached((connection) => this.#device.self.publishProfile(connection))
   }
 
-  listDevices () { return this.#device.ownDevices.list() }
+  listDevices () { return this.#attached((connection) => this.#device.ownDevices.list(connection)) }
   addDevice (how = {}) { return this.#device.invitations.make(how ?? {}) }
   removeDevice (publicKey) { return this.#device.ownDevices.remove(String(publicKey)) }
-  pushKey () { return this.#device.push.key() }
+  pushKey () { return this.#attached((connection) => this.#device.push.key(connection)) }
   setPush (subscription) { return this.#device.push.set(subscription) }
 
   async makeRecoveryKey (how = {}) {
@@ -162,12 +163,12 @@ export class Signet {
   }
 
   async renewKey () {
-    await this.#device.keys.announce(await this.#attached(), { isRenewed: true })
+    await this.#attached((connection) => this.#device.keys.announce(connection, { isRenewed: true }))
   }
 
   async lookup (permalink) {
     const who = unhex(permalinkOf(permalink))
-    const versions = await this.#device.directory.fetch(await this.#attached(), who)
+    const versions = await this.#attached((connection) => this.#device.directory.fetch(connection, who))
     const { version, profile, devices, paper } = versions.at(-1)
     const oldestFirst = [...new Set(versions.flatMap((each) => each.devices))]
     return { permalink, version, profile: textOf(profile), devices: oldestFirst.filter((each) => devices.includes(each) && each !== paper) }
@@ -207,7 +208,7 @@ export class Signet {
 
   async findBot (name) {
     if (typeof name !== 'string' || !/^[a-z0-9_-]{1,64}$/.test(name)) throw wrong(`${name} is not the name of a bot`)
-    const { bot } = await (await this.#attached()).ask('readers', { bot: name })
+    const { bot } = await this.#attached((connection) => connection.ask('readers', { bot: name }))
     return isHexId(bot) ? bot : undefined
   }
 
@@ -219,7 +220,7 @@ export class Signet {
   }
 
   async openSigned (signed) {
-    const { author, recipient, link, object } = await this.#device.receiver.check(signed)
+    const { author, recipient, link, object } = await this.#attached(() => this.#device.receiver.check(signed))
     return { from: hex(author), to: hex(recipient), link: hex(link), type: object.type, bytes: object.body, text: textOf(object.body) }
   }
 
@@ -229,8 +230,10 @@ export class Signet {
   takeBack (sent) { return this.#device.unsends.takeBack(sent) }
 
   async emptyInbox ({ unread = false } = {}) {
-    const connection = await (unread ? this.#attached() : this.#device.confirmed())
-    await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.handled })
+    await this.#attached(async (current) => {
+      const connection = unread ? current : await this.#device.confirmed()
+      await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.handled })
+    })
   }
 
   // ---- of messengers ------------------------------------------------------------------------------------------------

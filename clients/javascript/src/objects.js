@@ -1,4 +1,5 @@
 // docs/protocol.md, section 19: objects with versions.
+import { withConnection } from './attachment.js'
 import { base64, hex, random } from './crypto.js'
 import { SignetError } from './errors.js'
 import { Message, fromStored } from './message.js'
@@ -37,14 +38,18 @@ export async function findVersion(parts, permalink, { upTo, index }) {
     throw wrong('A version and an index must be non-negative integers')
   const request = { permalink: permalinkOf(permalink), up_to: upTo, index }
   for (let waitedMs = 1; ; waitedMs *= 2) {
-    const answer = await (await attachment.attached()).ask('object', request).catch((error) => error)
+    const answer = await withConnection(attachment, (connection) => connection.ask('object', request)).catch(
+      (error) => error
+    )
     if (answer.code === 'not_found') return undefined
     if (answer.code === 'behind' && waitedMs < behindMsMax) {
       await attachment.pause(waitedMs)
       continue
     }
     if (answer instanceof Error) throw answer
-    const facts = await openVersion(parts, await receiver.check(base64(answer.bytes)))
+    const facts = await withConnection(attachment, async () =>
+      openVersion(parts, await receiver.check(base64(answer.bytes)))
+    )
     if (
       facts.version?.permalink !== permalink ||
       facts.version.number > (upTo ?? Infinity) ||

@@ -1,6 +1,7 @@
 // docs/protocol.md, section 23.
+import { withConnection } from './attachment.js'
 import { SignetError } from './errors.js'
-import { wrong } from './values.js'
+import { ignoring, wrong } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
@@ -15,11 +16,9 @@ export class Push {
     this.#parts = parts
   }
 
-  /** Undefined if the cluster sends no pushes. @returns {Promise<string | undefined>} */
-  async key() {
-    const answer = await (await this.#parts.attachment.attached()).ask('push', {}).catch((error) => {
-      if (error.code !== 'wrong_format') throw error
-    })
+  /** Undefined if the cluster sends no pushes. @param {Connection} connection @returns {Promise<string | undefined>} */
+  async key(connection) {
+    const answer = await connection.ask('push', {}).catch(ignoring('wrong_format'))
     return typeof answer?.key === 'string' ? answer.key : undefined
   }
 
@@ -30,7 +29,7 @@ export class Push {
     const before = state.get('push') ?? null
     await state.save({ push: request })
     try {
-      await this.renew(await attachment.attached())
+      await withConnection(attachment, (connection) => this.renew(connection))
     } catch (/** @type {any} */ error) {
       if (['not_authorized', 'invalid_argument', 'wrong_format'].includes(error.code))
         await state.save({ push: before })

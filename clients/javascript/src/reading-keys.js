@@ -1,7 +1,7 @@
 import { makeReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
 import { earliest, hasPassed } from './clock.js'
 import { base64, hex, readingPair, unhex } from './crypto.js'
-import { dayMs, inTurn } from './values.js'
+import { dayMs, inTurn, isSameJson } from './values.js'
 
 /** @typedef {ReturnType<typeof readingPair>} ReadingPair */
 
@@ -105,7 +105,7 @@ export class ReadingKeys {
         .map((key) => (key.ended ? key : { ...key, ended: Date.now(), since: undefined }))
       const now = clock.times
       const stamped = [...older, newest].map((key) => (now ? { ...key, since: earliest(key.since, now) } : key))
-      if (JSON.stringify(stamped) !== JSON.stringify(this.#all)) await state.save({ reading: stamped })
+      if (!isSameJson(stamped, this.#all)) await state.save({ reading: stamped })
     })
   }
 

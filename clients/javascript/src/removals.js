@@ -1,6 +1,6 @@
 import { cutoffOf, makeCutoff, standingIn } from './cutoff.js'
 import { SignetError } from './errors.js'
-import { isHexId } from './values.js'
+import { ignoring, isHexId } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
@@ -10,9 +10,7 @@ import { isHexId } from './values.js'
  * @returns {Promise<{ lanes: import('./cutoff.js').Tail[], complete: boolean } | undefined>}
  */
 async function lanesOf(connection, device) {
-  const answer = await connection.ask('account', { lanes_of: device }).catch((error) => {
-    if (error.code !== 'wrong_format') throw error
-  })
+  const answer = await connection.ask('account', { lanes_of: device }).catch(ignoring('wrong_format'))
   if (!answer) return undefined
   const { lanes, complete } = answer
   if (

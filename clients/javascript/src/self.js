@@ -195,10 +195,10 @@ export class Self {
 
   /** @param {Connection} connection @param {number} expires */
   async #checkExpiry(connection, expires) {
-    const { readers, directory, clock } = this.#parts
+    const { readers, clock } = this.#parts
     await readers.refresh(connection, [this.permalink])
     const hasEntered = this.stored.entry
-      ? directory.known(this.permalink).devices.includes(this.key)
+      ? this.identity.devices.includes(this.key)
       : readers.of(this.permalink).shown[this.key] > 1
     if (hasEntered || clock.now < expires) return
     const advice = 'Make a new one on your other device.'
@@ -247,7 +247,12 @@ export class Self {
     await this.#publishAgain(connection)
     await this.publishProfile(connection)
     // This publishes versions of other devices that a restore of the cluster has lost. Those devices cannot log in without them.
-    if (this.#parts.directory.known(this.permalink).versions > 1) await this.newest(connection)
+    if (this.identity.versions > 1) await this.newest(connection)
+  }
+
+  /** The newest version of this identity that is known. */
+  get identity() {
+    return this.#parts.directory.known(this.permalink)
   }
 
   get profile() {
@@ -266,12 +271,12 @@ export class Self {
 
   /** @param {Connection} connection */
   async publishProfile(connection) {
-    const { state, directory } = this.#parts
+    const { state } = this.#parts
     const wished = state.get('profile/wished')
     if (
       wished === undefined &&
       state.get('profile/known') !== undefined &&
-      directory.known(this.permalink).versions <= (state.get('profile/of') ?? 1)
+      this.identity.versions <= (state.get('profile/of') ?? 1)
     )
       return
     try {

@@ -1,4 +1,4 @@
-import { interruptions } from './attachment.js'
+import { interruptions, withConnection } from './attachment.js'
 import { unhex } from './crypto.js'
 import { temporary } from './outbox.js'
 import { closedError, isHexId, wrong } from './values.js'
@@ -56,7 +56,9 @@ export class Unsends {
 
   /** After a restart it continues, so that the devices delete their copies if the nodes have. @param {Place & { from?: string }} message */
   erase(message) {
-    return this.#whileErasing(message, () => this.#eraseAllCopies(message))
+    return this.#whileErasing(message, () =>
+      withConnection(this.#parts.attachment, () => this.#eraseAllCopies(message))
+    )
   }
 
   /** The same for a caller that does not wait. It outlasts a lost connection. @param {Place & { from?: string }} message */

@@ -87,6 +87,14 @@ export function mayBeUnawaited(promise) {
   return promise
 }
 
+/** A handler for `catch` that turns the error with this code into undefined. @type {(code: string) => (error: any) => undefined} */
+export const ignoring = (code) => (error) => {
+  if (error.code !== code) throw error
+}
+
+/** @type {(one: unknown, other: unknown) => boolean} */
+export const isSameJson = (one, other) => JSON.stringify(one) === JSON.stringify(other)
+
 /** @type {<T>(values: Iterable<T>) => T[]} */
 export const unique = (values) => [...new Set(values)]
 

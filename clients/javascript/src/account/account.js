@@ -3,7 +3,7 @@ import { hash, hex, unhex } from '../crypto.js'
 import { cutoffOf, readCutoff } from '../cutoff.js'
 import { SignetError } from '../errors.js'
 import { download, probe } from '../files/received.js'
-import { fingerprintOf, inTurn, isHexId } from '../values.js'
+import { fingerprintOf, inTurn, isHexId, isSameJson } from '../values.js'
 import { makeSnapshot, readSnapshot } from './snapshot.js'
 
 /**
@@ -273,8 +273,7 @@ export class Account {
     try {
       objectKeys.merge(objects)
       const others = messenger?.mergeSnapshot(sections) ?? sections
-      if (JSON.stringify(others) !== JSON.stringify(state.get('account/others') ?? {}))
-        state.set({ 'account/others': others })
+      if (!isSameJson(others, state.get('account/others') ?? {})) state.set({ 'account/others': others })
       return true
     } catch {
       this.#report('is malformed')
@@ -284,12 +283,12 @@ export class Account {
 
   /** @param {Connection} connection @param {boolean} mayRetry @param {string} [without] */
   async #write(connection, mayRetry, without) {
-    const { state, directory, messenger, objectKeys, readers, self, uploads } = this.#parts
+    const { state, messenger, objectKeys, readers, self, uploads } = this.#parts
     await readers.refresh(connection, [self.permalink])
     const replaces = await this.#read(connection, mayRetry)
     if (replaces === undefined) return
     await objectKeys.prune(connection)
-    const identity = directory.known(self.permalink)
+    const { identity } = self
     const { rows: objects, omitted } = objectKeys.snapshot
     if (omitted > 0) this.#report('omits the newest keys of objects from people who are not contacts')
     const sections = { objects, ...state.get('account/others'), ...messenger?.snapshot }

@@ -1,5 +1,6 @@
+import { withConnection } from '../attachment.js'
 import { base64, hex, join, keyPair, readingPair } from '../crypto.js'
-import { dayMs, wrong } from '../values.js'
+import { dayMs, ignoring, wrong } from '../values.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
@@ -18,7 +19,6 @@ export class Invitations {
     'account',
     'attachment',
     'clock',
-    'directory',
     'handover',
     'keys',
     'messenger',
@@ -41,13 +41,15 @@ export class Invitations {
     const { messenger, attachment } = this.#parts
     if (!(typeof expiresInMs === 'number' && expiresInMs >= 60000 && expiresInMs <= lifetimeMsMax))
       throw wrong(`expiresInMs must be between one minute and ten years, not ${expiresInMs}`)
-    // A messenger hands its history over, so it first reads all of it.
-    const connection = await (messenger?.readInbox() ?? attachment.attached())
-    const pair = keyPair()
-    this.#making.add(hex(pair.publicKey))
-    return this.#make(connection, pair, Math.ceil(expiresInMs / 60000)).finally(() =>
-      this.#making.delete(hex(pair.publicKey))
-    )
+    return withConnection(attachment, async (current) => {
+      // A messenger hands its history over, so it first reads all of it.
+      const connection = (await messenger?.readInbox()) ?? current
+      const pair = keyPair()
+      this.#making.add(hex(pair.publicKey))
+      return this.#make(connection, pair, Math.ceil(expiresInMs / 60000)).finally(() =>
+        this.#making.delete(hex(pair.publicKey))
+      )
+    })
   }
 
   /** @param {Connection} connection @param {import('../self.js').Pair} pair @param {number} minutes */
@@ -97,16 +99,14 @@ export class Invitations {
    * @param {Connection} connection @param {string} key
    */
   async wasUsed(connection, key) {
-    const answer = await connection.ask('account', { lanes_of: key }).catch((error) => {
-      if (error.code !== 'wrong_format') throw error
-    })
+    const answer = await connection.ask('account', { lanes_of: key }).catch(ignoring('wrong_format'))
     return answer?.acknowledged === undefined ? undefined : answer.acknowledged > 0 || answer.lanes.length > 0
   }
 
   /** The node must have been asked about this identity on this connection. @param {Connection} connection */
   async removeExpired(connection) {
-    const { directory, self, clock, state } = this.#parts
-    const listed = () => directory.known(self.permalink).devices
+    const { self, clock, state } = this.#parts
+    const listed = () => self.identity.devices
     for (const key of self.stored.update ? listed() : []) {
       const expiry = this.expiryOf(key) ?? Infinity
       if (expiry > clock.reached) continue

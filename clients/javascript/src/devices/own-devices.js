@@ -1,6 +1,7 @@
+import { withConnection } from '../attachment.js'
 import { unhex } from '../crypto.js'
 import { presenceType } from '../signals.js'
-import { unique } from '../values.js'
+import { ignoring, unique } from '../values.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
@@ -40,10 +41,9 @@ export class OwnDevices {
     this.#parts = parts
   }
 
-  /** Oldest first. @returns {Promise<import('signet-client').OwnDevice[]>} */
-  async list() {
-    const { attachment, readers, self, directory, recoveryKeys, invitations } = this.#parts
-    const connection = await attachment.attached()
+  /** Oldest first. @param {Connection} connection @returns {Promise<import('signet-client').OwnDevice[]>} */
+  async list(connection) {
+    const { readers, self, directory, recoveryKeys, invitations } = this.#parts
     await readers.refresh(connection, [self.permalink])
     const versions = await directory.fetch(connection, unhex(self.permalink))
     const { devices, paper } = versions.at(-1)
@@ -66,16 +66,21 @@ export class OwnDevices {
   }
 
   /** @param {string} key */
-  async remove(key) {
+  remove(key) {
     const { attachment, messenger, self, account, state } = this.#parts
-    const connection = await attachment.attached()
-    await messenger?.catchUp(connection)
-    if (key === self.key) return this.#removeThisDevice(connection)
-    await this.#parts.onTheSide(connection, account.load(connection))
-    await state.save({ [`removing/${key}`]: true })
-    await self.change(connection, { remove: key })
-    this.#finishRemoval(key)
-    await account.save(connection)
+    let wasListed = false
+    return withConnection(attachment, async (connection) => {
+      await messenger?.catchUp(connection)
+      if (key === self.key) return this.#removeThisDevice(connection)
+      await this.#parts.onTheSide(connection, account.load(connection))
+      await state.save({ [`removing/${key}`]: true })
+      const isListed = (await self.newest(connection)).devices.includes(key)
+      wasListed ||= isListed
+      // An earlier attempt may have succeeded. Otherwise `change` refuses a key that is not listed.
+      if (isListed || !wasListed) await self.change(connection, { remove: key })
+      this.#finishRemoval(key)
+      await account.save(connection)
+    })
   }
 
   /** @param {Connection} connection */
@@ -85,15 +90,14 @@ export class OwnDevices {
     const links = await groupSync?.announceAll(self.key)
     await account.save(connection, self.key)
     await sender.whenIdle(sendingMsMax)
-    await self.change(connection, { remove: self.key, links }).catch((error) => {
-      if (error.code !== 'revoked_key') throw error // The node may close the connection before it answers.
-    })
+    // The node may close the connection before it answers.
+    await self.change(connection, { remove: self.key, links }).catch(ignoring('revoked_key'))
   }
 
   /** @param {string} key */
   #finishRemoval(key) {
-    const { directory, self, groupSync, state } = this.#parts
-    if (!directory.known(self.permalink).devices.includes(key)) groupSync?.announceAll(key)
+    const { self, groupSync, state } = this.#parts
+    if (!self.identity.devices.includes(key)) groupSync?.announceAll(key)
     state.set({ [`removing/${key}`]: null })
   }
 
@@ -120,7 +124,7 @@ export class OwnDevices {
       const reported = state.peek(`reported/${event}`)
       // A new device starts with the version in which it has replaced its invitation.
       const isStart = reported === undefined || self.stored.entry || self.stored.spent
-      const known = directory.known(self.permalink).versions
+      const known = self.identity.versions
       if (isStart && known > 0) state.set({ [`reported/${event}`]: known })
       if (isStart || reported >= versions.length || !events.has(event)) continue
       state.set({ [`reported/${event}`]: versions.length })

@@ -1,6 +1,7 @@
+import { withConnection } from '../attachment.js'
 import { join } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { attempt, isHexId, textOf, wrong } from '../values.js'
+import { attempt, bytesOf, ignoring, isHexId, textOf, wrong } from '../values.js'
 import { Tree, blockOf, fileBytesMax } from './tree.js'
 
 /** At so many nodes in turn, or so often at one. */
@@ -62,10 +63,14 @@ export class ReceivedFile {
   }
 
   async url() {
-    const connection = await this.#attachment().attached()
+    return withConnection(this.#attachment(), (connection) => this.#urlAt(connection))
+  }
+
+  /** @param {import('../connection.js').Connection} connection */
+  async #urlAt(connection) {
     if (this.private || !connection.url.startsWith('ws')) return URL.createObjectURL(await this.blob())
     // The node keeps only the end of a long name, and it refuses the unpaired surrogates that encoding replaces.
-    const name = textOf(new TextEncoder().encode(this.name.slice(-200)))
+    const name = textOf(bytesOf(this.name.slice(-200)))
     const { path } = await connection.ask('file', { ticket: new Tree(this.#card).id, type: this.type, name })
     return Object.assign(new URL(connection.url.replace('ws', 'http')), { pathname: path, search: '' }).href
   }
@@ -74,9 +79,7 @@ export class ReceivedFile {
   async *#read(at, end) {
     for (let failures = 0; at < end; ) {
       const attachment = this.#attachment()
-      const connection = await attachment.attached().catch((error) => {
-        if (error.code !== 'unreachable') throw error
-      })
+      const connection = await attachment.attached().catch(ignoring('unreachable'))
       if (!connection) continue
       const tree = new Tree(this.#card)
       const [first, last] = [at, end - 1].map((byte) => blockOf(Math.floor(byte / tree.plainBytes)))

@@ -1,4 +1,4 @@
-import { mayBeUnawaited, sortedByKey, unique, wrong } from '../values.js'
+import { isSameJson, mayBeUnawaited, sortedByKey, unique, wrong } from '../values.js'
 import { adminsMax, initialCharter, isLaterChain, signCharter, successorsMax } from './charter.js'
 import { isGroupName } from './roster-entries.js'
 import { isIn, membersOf } from './rosters.js'
@@ -63,7 +63,7 @@ export class Charters {
       signers: sortedByKey({ ...before.signers, ...Object.fromEntries(longer) }),
       ...(isLater && Number.isSafeInteger(renamed) && isGroupName(name) && { name, renamed })
     }
-    if (JSON.stringify(row) === JSON.stringify(before)) return
+    if (isSameJson(row, before)) return
     state.set({ [`charter/${id}`]: row })
     account.changed()
     if (rosters.isMember(id) && (row.chain !== before.chain || row.name !== before.name))

@@ -3,7 +3,7 @@ import { earliest, hasPassed } from '../clock.js'
 import { hash, hex, number, random, unhex } from '../crypto.js'
 import { addresseesOf } from '../lineage.js'
 import { graceMs } from '../reading-keys.js'
-import { dayMs, fingerprintOf, isHexId } from '../values.js'
+import { dayMs, fingerprintOf, isHexId, isSameJson } from '../values.js'
 import { changesOf, membersOf } from './rosters.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
@@ -190,7 +190,7 @@ export class GroupKeys {
       if (needed.has(name) || (!isReplaced && rosters.isMember(key.group))) continue
       const superseded = earliest(key.superseded, time)
       if (hasPassed(superseded, lifeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
-      else if (JSON.stringify(superseded) !== JSON.stringify(key.superseded)) this.#put({ ...key, superseded })
+      else if (!isSameJson(superseded, key.superseded)) this.#put({ ...key, superseded })
     }
   }
 }

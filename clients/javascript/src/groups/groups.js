@@ -1,4 +1,5 @@
 // docs/protocol.md, sections 17.3 and 17.7.
+import { withConnection } from '../attachment.js'
 import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { isHexId, permalinkOf, unique, wrong } from '../values.js'
@@ -26,7 +27,6 @@ export class Groups {
     'account',
     'attachment',
     'charters',
-    'directory',
     'groupPosts',
     'groupSync',
     'messenger',
@@ -53,7 +53,7 @@ export class Groups {
     const botName = options.rooms ?? 'room'
     checkName(name)
     const add = unique([self.permalink, ...listOf(members)])
-    const { bot } = await (await attachment.attached()).ask('readers', { bot: botName })
+    const { bot } = await withConnection(attachment, (connection) => connection.ask('readers', { bot: botName }))
     const noRooms = () => new SignetError('no_rooms', `The cluster has no bot named ${botName}`)
     if (!isHexId(bot)) throw noRooms()
     await this.#checkNewMembers(add, 0)
@@ -123,11 +123,16 @@ export class Groups {
    * @param {string} [id] a group whose members' devices are needed too
    */
   async #catchUp(id) {
-    const { attachment, groupPosts, messenger, directory, self } = this.#parts
+    const { attachment, groupPosts, messenger, self } = this.#parts
     const { connection } = attachment
     if (connection)
       await this.#parts.onTheSide(connection, id ? groupPosts.refresh(connection, [id]) : messenger.catchUp(connection))
-    return connection?.isOver === false || directory.known(self.permalink).devices.length === 1
+    return connection?.isOver === false || self.identity.devices.length === 1
+  }
+
+  /** @param {string[]} people */
+  #refresh(people) {
+    return withConnection(this.#parts.attachment, () => this.#parts.charters.refresh(people))
   }
 
   /** @param {string} id */
@@ -142,7 +147,7 @@ export class Groups {
     const { admins, successors } = charters.current(id)
     if (admins.includes(self.permalink) || (ownerOf(id) === self.permalink && !rosters.isMember(id)))
       return void rosters.joined(id)
-    if (attachment.connection) await charters.refresh([...admins, ...successors])
+    if (attachment.connection) await this.#refresh([...admins, ...successors])
     if (!charters.maySucceed(id, self.permalink)) {
       const advice = 'Ask one of its admins. If it has none, its first successor can change it.'
       throw new SignetError('not_authorized', 'Only an admin of a group can change it', { advice })
@@ -154,7 +159,7 @@ export class Groups {
   async #checkNewMembers(people, others) {
     const { charters, readers } = this.#parts
     if (others + people.length > membersMax) throw wrong(`A group has at most ${membersMax} members`)
-    if (people.length > 0) await charters.refresh(people)
+    if (people.length > 0) await this.#refresh(people)
     const unable = people.find((who) => !readers.of(who).readsNotes || charters.isErased(who))
     if (!unable) return
     const why = charters.isErased(unable) ? 'is unknown or was erased' : 'has no device that supports groups'
@@ -166,7 +171,7 @@ export class Groups {
   async #checkNewAdmins(id, people, members) {
     const { charters, readers, rooms } = this.#parts
     if (people.length === 0) return
-    await charters.refresh(people)
+    await this.#refresh(people)
     for (const who of people) {
       if (!members.includes(who) || charters.isErased(who))
         throw wrong(`${who} is not a member, and cannot be an admin`)

@@ -1,6 +1,6 @@
 // docs/protocol.md, section 17.3: who is in a group, and what former members had posted when they left.
 import { SignetError } from '../errors.js'
-import { fingerprintOf, isGroupId, isHexId, sortedByKey } from '../values.js'
+import { fingerprintOf, isGroupId, isHexId, isSameJson, sortedByKey } from '../values.js'
 
 /**
  * A count rises with each coming and going: odd is in, even is out.
@@ -190,7 +190,7 @@ export class Rosters {
         next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoff)
     }
     const roster = { ...next, counts: sortedByKey(next.counts), cutoffs: sortedByKey(next.cutoffs) }
-    if (changesOf(roster) === 0 || JSON.stringify(roster) === JSON.stringify(before)) return
+    if (changesOf(roster) === 0 || isSameJson(roster, before)) return
     this.#rosters.set(id, roster)
     this.#parts.state.set({ [`group/${id}`]: roster })
     this.#parts.account.changed()

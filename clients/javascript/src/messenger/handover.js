@@ -30,7 +30,6 @@ export class Handover {
     'charters',
     'clock',
     'contacts',
-    'directory',
     'emit',
     'history',
     'inbox',
@@ -104,13 +103,13 @@ export class Handover {
 
   /** After a failure, it is tried again when the inbox has next been read to its end. */
   async #repeatIfRequested() {
-    const { state, directory, self, messenger } = this.#parts
+    const { state, self, messenger } = this.#parts
     if (!state.get('repeatHandover') || this.#isRepeating) return
     this.#isRepeating = true
     try {
       for (let paper; (paper = state.get('repeatHandover')); ) {
         await messenger.readInbox()
-        if (paper === directory.known(self.permalink).paper) await this.give(paper, true)
+        if (paper === self.identity.paper) await this.give(paper, true)
         if (paper === state.get('repeatHandover')) await state.save({ repeatHandover: null })
       }
     } catch (/** @type {any} */ error) {
@@ -141,7 +140,7 @@ export class Handover {
 
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
   async give(to, isForPaper = false) {
-    const { account, clock, directory, inbox, messenger, sender, self } = this.#parts
+    const { account, clock, inbox, messenger, sender, self } = this.#parts
     const { handled } = inbox
     const expires = isForPaper ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifeMs
     /** @type {string[]} */
@@ -166,10 +165,10 @@ export class Handover {
     }
     await send(join(...lines, ']'), true)
     const time = Math.max(Date.now(), (this.recoveryParts[2] ?? 0) + 1)
-    if (isForPaper) this.mergeRecoveryParts([directory.known(self.permalink).versions, digests, time])
+    if (isForPaper) this.mergeRecoveryParts([self.identity.versions, digests, time])
     // Our other devices learn from the snapshot which unsends to list in it. This device and the new one need no note.
     await account.save()
-    if (directory.known(self.permalink).devices.length > 2) messenger.tellOwn({ what: 'account' })
+    if (self.identity.devices.length > 2) messenger.tellOwn({ what: 'account' })
     return handled
   }
 

@@ -43,7 +43,6 @@ export class Messenger {
     'clock',
     'confirmed',
     'create',
-    'directory',
     'emit',
     'heldFiles',
     'inbox',
@@ -174,8 +173,8 @@ export class Messenger {
 
   /** A note to our other devices, if there are any. @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
   tellOwn(fields, bytes, more) {
-    const { self, directory, sender } = this.#parts
-    if (directory.known(self.permalink).devices.length > 1) return sender.note(self.permalink, fields, bytes, more)
+    const { self, sender } = this.#parts
+    if (self.identity.devices.length > 1) return sender.note(self.permalink, fields, bytes, more)
   }
 
   /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */

@@ -8,7 +8,7 @@ import { unbase64 } from '../crypto.js'
  * Durable: `recoveryReader`: {paper, signed}.
  */
 export class RecoveryReader {
-  static uses = /** @type {const} */ (['directory', 'handover', 'readers', 'self', 'state'])
+  static uses = /** @type {const} */ (['handover', 'readers', 'self', 'state'])
 
   #parts
 
@@ -19,8 +19,8 @@ export class RecoveryReader {
 
   /** The signing key of the current recovery key, if there is one. */
   get #paper() {
-    const { directory, self } = this.#parts
-    return directory.known(self.permalink).paper
+    const { self } = this.#parts
+    return self.identity.paper
   }
 
   /** @param {Uint8Array} cluster @param {string[]} records the signed reader records of our identity, as a node shows them */

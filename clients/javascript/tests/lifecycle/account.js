@@ -74,6 +74,13 @@ export async function checkDeviceList(world, { name, person, app, marks }) {
   world.report('devices-differ', marks, `${name} lists other devices than ${listOf(expected.map((each) => each.name))}`)
 }
 
+/** Shows where the key of an object was lost. @param {Device} device @param {string} object */
+function describeKeys({ name, app }, object) {
+  const keys = [...app.stored.keys()].filter((key) => key.startsWith(`objectkey/${object}/`))
+  const errors = JSON.stringify(app.errors.map(({ what }) => what))
+  return `${name} has ${keys.length} of its keys, the snapshot ${app.stored.get('account')} and the errors ${errors}`
+}
+
 /** @param {World} world @param {Device} device */
 export async function checkObjects(world, device) {
   const { model } = world
@@ -88,7 +95,9 @@ export async function checkObjects(world, device) {
     world.count('object reads')
     if (found ? found.text === message.text : mayBeDeleted(model, message)) continue
     const why = found?.code ?? (found ? 'wrong contents' : 'not found')
-    world.report('object-unreadable', device.marks, `${device.name} cannot read the version ${message.text} (${why})`)
+    const detail = `${device.name} cannot read the version ${message.text} (${why})`
+    const devices = model.devicesOf(device.person).map((each) => describeKeys(each, permalink))
+    world.report('object-unreadable', device.marks, [detail, ...devices].join('; '))
   }
 }
 
