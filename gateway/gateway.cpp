@@ -88,6 +88,7 @@ struct running_gateway::state {
       : settings{std::move(from)}, shared{settings.access, std::move(disk)} {}
   ~state();
   void start_actors();
+  void start_backups();
   status load_certificate();
   status listen_for_http();
   status listen_for_mqtt();
@@ -132,13 +133,17 @@ void running_gateway::state::start_actors() {
     return std::chrono::microseconds{1s};
   });
   caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(upkeep)});
-  if (!settings.backup.location.empty()) {
-    const auto job = std::make_shared<backup_job>(settings.access.home, settings.backup, shared.counts.backup_overdue_s,
-                                                  shared.is_stopping);
-    const auto backups = supervision::periodic("backups", {}, [job] { return job->poll(); });
-    caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(backups)});
-  }
   cluster.start();
+}
+
+/// Last, because a copy of the gateway that cannot listen must not write the newest backup.
+void running_gateway::state::start_backups() {
+  if (settings.backup.location.empty())
+    return;
+  const auto job = std::make_shared<backup_job>(settings.access.home, settings.backup, shared.counts.backup_overdue_s,
+                                                shared.is_stopping);
+  const auto backups = supervision::periodic("backups", {}, [job] { return job->poll(); });
+  caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(backups)});
 }
 
 status running_gateway::state::load_certificate() {
@@ -233,6 +238,7 @@ result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings
       .map([&] { started->start_actors(); })
       .and_then([&] { return started->listen_for_mqtt(); })
       .and_then([&] { return started->listen_for_http(); })
+      .map([&] { started->start_backups(); })
       .map([&] { return std::unique_ptr<running_gateway>{new running_gateway{std::move(started)}}; });
 }
 
