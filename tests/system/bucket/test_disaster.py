@@ -109,8 +109,7 @@ class Disaster(MachinesCase):
         self.send("alice", "diary", "later")
         wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))
         self.assert_gateway_returns()
-        if self.location.startswith("s3:"):
-            self.order("bucket", "take-over", self.location, "--yes")
+        self.order("bucket", "take-over", self.location, "--yes")
         self.erase_and_wait("alice", 2)
         for each in self.machines:
             each.stop()

@@ -6,7 +6,7 @@
 namespace signet::cli {
 namespace {
 
-/// Unlike a bucket, a directory has no owner, so nodes from before a restore can still write backups to it.
+/// A directory without a recovery record has no owner, and anybody can copy a backup file into one that has.
 status check_newest_is_longest(const std::string& directory, const storage::backup_manifest& newest) {
   return storage::list_backups(directory).and_then([&](const std::vector<storage::listed_backup>& all) -> status {
     for (auto each = all.rbegin(); each != all.rend(); ++each)

@@ -3,6 +3,7 @@
 
 #include "storage/backup/backup_catalog.hpp"
 #include "storage/backup/bucket_reader.hpp"
+#include "storage/backup/directory_owner.hpp"
 #include "storage/backup/takeover.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/views/file_bucket.hpp"
@@ -61,13 +62,26 @@ void print_takeover(const std::string& url, const storage::takeover_result& done
               << takeover_consequences() << "\n";
 }
 
-status take_over_bucket(const bucket_flags& flags, const common_flags& common) {
+void print_directory_takeover(const std::string& path, bool has_changed, const common_flags& common) {
+  if (common.json)
+    print({{"location", path}, {"changed", has_changed}});
+  else
+    std::cout << "this cluster " << (has_changed ? "now" : "already") << " owns " << harmless(path)
+              << "; no other copy of it can write backups there\n";
+}
+
+status take_over_location(const bucket_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
-  auto bucket = storage::s3::client::open(flags.location, storage::s3::process_variables());
-  const auto unlocked = bucket.and_then([&](auto&) { return unlock_data(flags.data, common); });
+  const auto target = storage::backup_target::open(flags.location);
+  const auto unlocked = target.and_then([&](auto&) { return unlock_data(flags.data, common); });
   const auto who = unlocked.and_then([&](const unlocked_data& it) { return storage::claimant_of(flags.data, it.key); });
   if (!who)
     return tl::make_unexpected(who.error());
+  auto* bucket = target->bucket();
+  if (bucket == nullptr)
+    return storage::take_over_directory(*target, *who, flags.yes).map([&](bool has_changed) {
+      print_directory_takeover(flags.location, has_changed, common);
+    });
   const auto url = bucket->where().url_of();
   return storage::read_logged_claim(flags.data, unlocked->key, url)
       .and_then([&](const auto& logged) { return storage::take_over_prefix(*bucket, *who, logged, flags.yes); })
@@ -144,10 +158,13 @@ void add_bucket_commands(CLI::App& app, invocation& call) {
   auto* take_over = add(
       "take-over",
       "Make a restored cluster the owner of a prefix, and fence the previous owner; never use it in a trial restore",
-      take_over_bucket);
+      take_over_location);
+  take_over->get_option("LOCATION")->description("s3://BUCKET/PREFIX, or the directory of the scheduled backups");
   add_data(*take_over, flags->data);
   add_key_file(*take_over, call);
-  take_over->add_flag("--yes", flags->yes, "Take over even if the owner has written within the last five minutes");
+  take_over->add_flag(
+      "--yes", flags->yes,
+      "Take over even if the owner has written within the last five minutes; a directory always needs it");
   example(*take_over, "signet bucket take-over s3://backups/signet --data signet-data");
   take_over->footer(takeover_consequences() + "\n\n" + take_over->get_footer());
 }

@@ -2,6 +2,7 @@
 
 #include "storage/backup/backup_catalog.hpp"
 #include "storage/backup/bucket_claim.hpp"
+#include "storage/backup/directory_owner.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/cluster_keys.hpp"
@@ -69,11 +70,10 @@ status update_erasures(storage::recovery_record& record, const storage::environm
 }
 
 status check_ownership(const storage::backup_target& target, const storage::backup_options& how) {
-  if (target.bucket() == nullptr)
-    return {};
-  return storage::claimant_of(how.data, how.encrypted_by)
-      .and_then([&](const auto& who) { return storage::s3::acquire(*target.bucket(), who); })
-      .map([](const auto&) {});
+  return storage::claimant_of(how.data, how.encrypted_by).and_then([&](const auto& who) {
+    return target.bucket() == nullptr ? storage::acquire_directory(target, who)
+                                      : storage::s3::acquire(*target.bucket(), who).map([](const auto&) {});
+  });
 }
 
 status check_same_secret(const std::string& given, const std::string& configured) {

@@ -80,6 +80,9 @@ void print_next_steps(const restore_flags& flags, const std::string& node, bool 
     std::cout
         << "then:  this cluster cannot write files or backups to its bucket until it takes the prefix over. Do that "
            "only if the original cluster is gone; see Ownership and takeover in docs/operate/object-storage.md\n";
+  else if (!flags.config.empty())
+    std::cout << "then:  this cluster cannot write backups to their directory until it takes it over. Do that only if "
+                 "the original cluster is gone; see Ownership and takeover in docs/operate/object-storage.md\n";
 }
 
 /// Files that a backup leaves out on request are expected to be copied by other means.
