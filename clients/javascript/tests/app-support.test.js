@@ -1,9 +1,10 @@
 // What an app shows its user: the outbox, the devices of the identity, and signing out.
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
-import { Signet, fileAt, memoryStore } from 'signet-client'
-import { has, messengers, texts } from './messengers.js'
+import { Signet, SignetError, fileAt, memoryStore } from 'signet-client'
+import { has, messengers, texts, watchDevices } from './messengers.js'
 import { silentUrl } from './restores.js'
 import { Node, next, until } from './support.js'
 
@@ -131,4 +132,17 @@ test('an invitation that two devices use at once admits one', async (t) => {
     assert.deepEqual(results.map(({ status }) => status).sort(), ['fulfilled', 'rejected'])
     assert.equal((await first.listDevices()).filter(({ kind }) => kind === 'device').length, 2)
   }
+})
+
+test('the key of a sent object survives its device, also if the account snapshot is large', async (t) => {
+  const open = messengers(t, node)
+  const deviceOf = watchDevices(t)
+  const [me, other] = [await open(), await open()]
+  deviceOf(me).state.set({ 'account/others': { ofLaterRelease: [randomBytes(50000).toString('hex')] } })
+  const recoveryKey = await me.makeRecoveryKey()
+  const version = me.nextVersion()
+  await me.send(other.permalink, 'draft', { version })
+  await deviceOf(me).stop(new SignetError('closed', 'The device is lost'))
+  const recovered = await open({ recoveryKey })
+  assert.equal((await recovered.latest(version.permalink)).text, 'draft')
 })

@@ -32,10 +32,12 @@ const revisionMax = 2 ** 32
 const retryMs = 250
 /** After a failure that lasts, such as a used-up quota. */
 const failedMs = 30000
-/** Changes are collected for this long, and for longer if the snapshot is large. */
+/** Changes are collected for this long, and for longer if the snapshot is large and saves are throttled. */
 const gatherMs = 200
 const savedBytesPerMs = 20
 const smallBytes = 32768
+/** Saves are throttled only after so many bytes, so that an occasional change of a large snapshot is saved at once too. */
+const burstBytes = 2e6
 /** A snapshot of about a million contacts. */
 const snapshotBytesMax = 128 * 1024 * 1024
 
@@ -67,6 +69,9 @@ export class Account {
   #inTurn = inTurn()
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
+  /** Since the last `load`, which happens at least hourly. */
+  #uploadedBytes = 0
+  /** The size of the snapshot while saves are throttled, and otherwise 0. */
   #size = 0
   #reported = ''
   #levelWaitMs = retryMs
@@ -113,6 +118,7 @@ export class Account {
 
   /** Merges the snapshot into this store. @param {Connection} connection @param {Pair} [pair] that opens it */
   load(connection, pair) {
+    this.#uploadedBytes = 0
     return this.#persist(connection, (mayRetry) => this.#read(connection, mayRetry, pair))
   }
 
@@ -298,7 +304,8 @@ export class Account {
     if (digestOf(contents) === this.known.digest && (await this.#isAvailable(connection, mayRetry))) return
     const revision = Math.min(Math.max(replaces, this.#floor()) + 1, replaces + revisionStepMax)
     const bytes = makeSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, self.pair, contents)
-    this.#size = bytes.length
+    this.#uploadedBytes += bytes.length
+    this.#size = this.#uploadedBytes > burstBytes ? bytes.length : 0
     const file = await uploads.upload(connection, bytes)
     await connection.ask('account', { save: file.id, revision, replaces, identity_version: identity.versions })
     this.#availableOn = connection
