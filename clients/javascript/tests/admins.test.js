@@ -119,6 +119,26 @@ test('a removal that has lost against a demotion stays void after the demoting d
   assert.deepEqual(viewOf(returned).members, links(ann, bob, cat, dan).sort())
 })
 
+test('a proposal takes effect after a removed device has repeated a known charter', async (t) => {
+  const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+  const tablet = await open(memoryStore(), { identity: await ann.addDevice() })
+  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
+  await agree([ann, bob, cat, dan], [ann, bob])
+  await cat.close()
+  await deviceOf(ann).messenger.groupSync.announce(id)
+  await ann.send(id, 'the last post of this device')
+  await ann.close()
+  await tablet.removeDevice(ann.device)
+  // After a demotion, nobody would believe the announcement of the result.
+  t.mock.method(deviceOf(bob).messenger.groupSync, 'announce', () => {})
+  await bob.changeGroup(id, { remove: links(dan) })
+  await bob.send(id, 'afterwards')
+  await Promise.all([tablet.close(), bob.close()])
+  const returned = await open(cat.store)
+  await has(returned, 'afterwards')
+  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
+})
+
 test('a removal that has lost against a demotion stays void on a device that reads it after a new promotion', async (t) => {
   const group = await startGroup(t)
   const { open, agree, viewOf, id, ann, bob, cat } = group

@@ -69,8 +69,10 @@ export class GroupNotes {
     const id = facts.group ?? note.group
     if (!isGroupId(id)) return
     const isProven = ['current', 'proven'].includes(standing)
-    if (note.what === 'charter' && !isProven && charters.isAdmin(id, facts.from))
-      state.set({ [`doubt/${id}`]: charters.current(id).number })
+    const { number } = charters.current(id)
+    // A charter that is already known casts no doubt on later proposals.
+    if (!isProven && attempt(() => note.charters.at(-1).number > number) && charters.isAdmin(id, facts.from))
+      state.set({ [`doubt/${id}`]: number })
     if (note.what === 'key') this.#takeKey(id, note, bytes, facts)
     else if (note.what === 'want') await groupKeys.answer(id, note.key, facts)
     else if (note.what === 'leave') this.#takeLeave(id, note.count, facts)
