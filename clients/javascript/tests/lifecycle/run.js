@@ -10,7 +10,7 @@ import { retentionOf } from './calendar.js'
 /** @typedef {import('./cohort.js').Result} Result */
 
 const usage = `Usage: SIGNET_BINARY=PATH node tests/lifecycle/run.js [--from SEED] [--seeds N] [--jobs J]
-         [--client DIR] [--old-client DIR] [--old-share FRACTION] [--brief]`
+         [--client DIR] [--old-client DIR] [--old-share FRACTION] [--brief] [--repeat N]`
 const seedsEachNode = 50
 
 /** @param {string} text @returns {never} */
@@ -23,7 +23,7 @@ function parseOptions() {
   const text = /** @type {const} */ ({ type: 'string' })
   const options = { from: text, seeds: text, jobs: text, client: text, 'old-client': text, 'old-share': text }
   try {
-    return parseArgs({ options: { ...options, brief: { type: 'boolean' } } }).values
+    return parseArgs({ options: { ...options, repeat: text, brief: { type: 'boolean' } } }).values
   } catch (error) {
     refuse(error.message)
   }
@@ -47,7 +47,8 @@ function readOptions() {
   if (oldClient === client) refuse('--old-client must be another directory than the client under test')
   const binary = resolve(process.env.SIGNET_BINARY ?? refuse('SIGNET_BINARY must name the signet program'))
   const from = integer('from', 1, 0)
-  const seeds = Array.from({ length: integer('seeds', 10, 1) }, (_, i) => from + i)
+  const repeat = integer('repeat', 1, 1)
+  const seeds = Array.from({ length: integer('seeds', 10, 1) * repeat }, (_, i) => from + Math.floor(i / repeat))
   return { seeds, jobs: integer('jobs', 2, 1), isBrief: values.brief, job: { binary, client, oldClient, oldShare } }
 }
 
