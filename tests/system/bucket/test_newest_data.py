@@ -115,6 +115,7 @@ class NewestData(FileBucketCase):
         self.start_node()
         self.backup("--with-keys", *with_record)
         restored = self.restored_copy().start()
+        wait_for("the restore event", lambda: restored.events("restore"))
         assert_fenced(restored)
         take_over = "bucket", "take-over", shared, "--data", restored.data, "--json"
         self.assert_refused(self.signet(*take_over[:-1], check=False), 73, "--yes")

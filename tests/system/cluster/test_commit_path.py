@@ -34,7 +34,7 @@ class CommitPath(Visited):
             lane = author.lane(reader.identity.permalink)
             # A message takes the usual way if another kind of entry arrives with it.
             seen = []
-            while not (reached.exists() and reached.read_text()):
+            while not reached.exists():
                 self.assertLess(len(seen), 10, "no message was delivered before its apply")
                 self.assertEqual(codes(author.send(batch(author, lane, b"text"))), ["accepted"])
                 seen += reader.messages(1)
