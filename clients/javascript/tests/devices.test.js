@@ -48,6 +48,7 @@ test('the owner of a group recovers without history, and goes on as its owner', 
   const found = await open({ recoveryKey })
   await found.removeDevice(phone.device)
   await found.changeGroup(id, { remove: [ben.permalink] })
+  await until(() => !anna.groups[0].members.includes(ben.permalink))
   await anna.send(id, 'new post')
   await has(found, 'new post')
   await until(() => ben.groups.length === 0)
@@ -391,6 +392,9 @@ test('a device that lacks the keys still learns of changes to its groups, while 
   await carl.leaveGroup(kept)
   await until(() => owner.groups[0].members.length === 3)
   await owner.changeGroup(kept, { remove: [ben.permalink] })
+  // Each room is an actor of its own, so the roster of the new group could overtake this removal.
+  await owner.send(kept, 'follows the removal')
+  await has(owner, 'follows the removal')
   await owner.changeGroup(left, { remove: [anna.permalink] })
   const joined = await owner.createGroup('New', [anna.permalink])
   await owner.send(joined.id, 'follows the roster')

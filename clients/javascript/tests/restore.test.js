@@ -124,12 +124,17 @@ test("a repair by one of the owner's devices does not cut off a member whom anot
   const group = await phone.createGroup('Team', [anna.permalink, ben.permalink])
   await phone.changeGroup(group.id, { remove: [ben.permalink] })
   await until(() => [laptop, anna].every(({ groups }) => groups[0]?.members.length === 2))
+  // A save first merges the account snapshot, which would tell the phone of the laptop's change.
+  const { account } = deviceOf(phone)
+  const unsaved = t.mock.method(account, 'changed', () => {}).mock
+  await account.flush()
 
   node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
   await laptop.changeGroup(group.id, { add: [ben.permalink] })
   assert.equal(phone.groups[0].members.length, 2)
   deviceOf(phone).messenger.groupSync.requestRepair(group.id)
   await phone.send(group.id, 'after the repair')
+  unsaved.restore()
   node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
   await until(() => anna.groups[0].members.length === 3)
   await anna.send(group.id, 'welcome back')
@@ -650,6 +655,8 @@ test('a refused post is sent again in a group that its owner has left', async (t
   const { id } = await owner.createGroup('Care', [ben.permalink, anna.permalink])
   await owner.leaveGroup(id)
   await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
+  // Ben posts a roster and a charter as the successor. If the new room refused them, he would repair it unasked.
+  await until(() => !deviceOf(ben).messenger.proposals.has(id))
   await replaceRoomBot(node)
   // The first request for a repair is lost, so the author has to ask again.
   const { takeNote } = GroupNotes.prototype
