@@ -56,6 +56,27 @@ test('an owner who has missed a leave can add that member again', async (t) => {
   assert.deepEqual(texts(returned, id), ['first', 'from the owner', 'from another member', 'back'])
 })
 
+test("a member who has missed somebody's return reads their posts once an admin confirms it", async (t) => {
+  const deviceOf = watchDevices(t)
+  const { open, owner, member, other, id } = await startGroup(t)
+  await owner.changeGroup(id, { remove: [member.permalink] })
+  await until(() => !isListed(other, member) && member.groups.length === 0)
+  const { groupNotes } = deviceOf(other).messenger
+  const takeNote = groupNotes.takeNote.bind(groupNotes)
+  t.mock.method(groupNotes, 'takeNote', (note, ...rest) => note.what === 'roster' || takeNote(note, ...rest))
+  await owner.changeGroup(id, { add: [member.permalink] })
+  await until(() => member.groups.length === 1)
+  await owner.close()
+  await member.renewKey() // The post then gets a new group key, as it does after a week.
+  await member.send(id, 'back')
+  await until(() => other.missing.some(({ reason }) => reason === 'not_a_member'))
+  assert.deepEqual(texts(other, id), ['first'])
+  t.mock.restoreAll()
+  await (await open('owner')).changeGroup(id, { name: 'Crew' })
+  await has(other, 'back')
+  assert.deepEqual(other.missing, [])
+})
+
 test('a member whose leave follows a new addition in the room gets later posts', async (t) => {
   const { node, owner, member, other, id } = await startGroup(t)
   const room = (command) => node.run(['bot', command, 'room', '--data', node.path('data')])

@@ -290,6 +290,7 @@ export class Posts {
       charters
     } = this.#parts
     const { id, number, index, position } = post
+    const isAfterJoining = !(position <= self.stored.joined?.old)
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
     const { entry, outside, box, membership, repeats, charterNote } = checked
@@ -304,19 +305,21 @@ export class Posts {
     if (charterNote) await groupNotes.takeNote(charterNote, new Uint8Array(0), outside, standing)
     // Its box only tells its author which proposal has come back.
     if (charterNote && outside.device !== self.key) return true
-    const wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
-    if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
-    post.wasMember = wasMember === 'yes'
     post.key = keyNamedIn(box)
     const key = groupKeys.find(post.key)
+    let wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
+    // Retention may have deleted the change that has added the author again. The post then waits for the roster.
+    if (wasMember === 'no' && key?.changes > changesOf(rosters.get(id))) wasMember = 'unknown'
+    if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
+    post.wasMember = wasMember === 'yes'
     if (key?.group !== id) {
       if (wasHeld) return false
       if (membership && (await groupNotes.takeMembership(membership, outside, standing))) return true
 
-      if (!(position <= self.stored.joined?.old)) groupKeys.ask(id, post.key, outside.from)
+      if (isAfterJoining) groupKeys.ask(id, post.key, outside.from)
       if (entry.object.file.length > 0) await this.#holdFile(outside)
       if (rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
-      else if (!(position <= self.stored.joined?.old)) missing.add(outside, 'not_for_this_device')
+      else if (isAfterJoining) missing.add(outside, 'not_for_this_device')
       return false
     }
     /** @type {Facts} */
@@ -332,7 +335,7 @@ export class Posts {
     if (wasMember === 'unknown' && !isRoster) {
       groupSync.ask(id, facts.from)
       if (!wasHeld && entry.object.file.length > 0) await this.#holdFile(outside)
-      if (!isNote && !(position <= self.stored.joined?.old)) missing.add(outside, 'not_a_member')
+      if (!isNote && isAfterJoining) missing.add(outside, 'not_a_member')
       return false
     }
     if (!isNote && key.changes > changesOf(rosters.get(id)) && groupSync.askForMissedChange(id, facts.from)) {
