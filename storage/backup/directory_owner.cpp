@@ -42,7 +42,8 @@ status check_same_history(const backup_target& directory, const s3::claim& owner
   const auto path = directory.url_of("");
   return fail(ec::configuration, path +
                                      " is owned by another copy of this cluster, or this node is behind; nothing was "
-                                     "written. Never take over from a trial restore, because that stops the live "
+                                     "written. If a restored cluster has replaced this one, stop this node. Never take "
+                                     "over from a trial restore, because that stops the live "
                                      "cluster's backups. Only if this cluster replaces the owner for good, run: "
                                      "signet bucket take-over " +
                                      path + " --yes --data DATA. Otherwise choose another directory");
@@ -60,15 +61,20 @@ status add_directory_owner(const backup_target& directory, std::uint64_t epoch, 
 
 } // namespace
 
-status check_directory_owner(const backup_target& directory, const backup_options& how) {
+status check_directory_owner(const backup_options& how) {
+  std::error_code absent;
+  const auto path = std::filesystem::absolute(how.file, absent).parent_path();
+  const auto directory = backup_target::open(path);
+  if (!directory || !std::filesystem::is_directory(path / "recovery", absent))
+    return {};
   const auto identity = ask_store(how.data, how.encrypted_by, [](const read_txn& txn) { return find_identity(txn); });
   if (!identity || !*identity)
     return {}; // No backup can be taken of this store, and the attempt explains why.
-  const auto found = read_directory_owner(directory, claimed_cluster((*identity)->cluster));
+  const auto found = read_directory_owner(*directory, claimed_cluster((*identity)->cluster));
   if (!found || found->epoch == 0)
     return found.map([](const auto&) {});
   return claimant_of(how.data, how.encrypted_by).and_then([&](const s3::claimant& who) {
-    return check_same_history(directory, found->owner, who);
+    return check_same_history(*directory, found->owner, who);
   });
 }
 

@@ -12,8 +12,8 @@
 
 namespace signet::storage {
 
-/// configuration: another copy of the cluster owns the directory. It opens the store that `how` names.
-status check_directory_owner(const backup_target& directory, const backup_options& how);
+/// configuration: another copy of the cluster owns the directory of `how.file`. It opens the store that `how` names.
+status check_directory_owner(const backup_options& how);
 /// Fails unless `who` is the owner, or becomes it because there is none.
 status acquire_directory(const backup_target& directory, const s3::claimant& who);
 /// Returns whether the owner has changed. Nothing shows whether another owner still runs, so that needs confirmation.

@@ -110,6 +110,8 @@ class NewestData(FileBucketCase):
             before = sorted(shared.rglob("*"))
             for words in ((), with_record):
                 self.assert_refused(self.try_backup(*words, node=node), 73, "owned by another copy")
+            named = self.signet("backup", shared / "named.backup", "--data", node.data, check=False)
+            self.assert_refused(named, 73, "owned by another copy")
             self.assertEqual(sorted(shared.rglob("*")), before)
 
         self.start_node()

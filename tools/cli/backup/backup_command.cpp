@@ -271,12 +271,8 @@ int backup(backup_flags flags, const common_flags& common) {
   if (!flags.config.empty() || !flags.record_only.empty())
     if (const int code = save_recovery_record(flags, how, common); code != exit_good || !flags.record_only.empty())
       return code;
-  if (!is_bucket && storage::is_backup_target(flags.file)) {
-    const auto owned = storage::backup_target::open(flags.file).and_then([&](const auto& in) { return storage::check_directory_owner(in, how); });
-    if (!owned)
-      return report(owned.error(), common);
-  }
-  return backup_if_due(flags, how, common);
+  const auto owned = is_bucket ? status{} : storage::check_directory_owner(how);
+  return owned ? backup_if_due(flags, how, common) : report(owned.error(), common);
 }
 
 } // namespace

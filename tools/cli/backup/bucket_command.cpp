@@ -67,7 +67,9 @@ void print_directory_takeover(const std::string& path, bool has_changed, const c
     print({{"location", path}, {"changed", has_changed}});
   else
     std::cout << "this cluster " << (has_changed ? "now" : "already") << " owns " << harmless(path)
-              << "; no other copy of it can write backups there\n";
+              << "; no other copy of it can write backups there.\n"
+              << "If the previous owner has run since the restore, move its later backups away, and repeat its "
+                 "erasures here.\n";
 }
 
 status take_over_location(const bucket_flags& flags, const common_flags& common) {
