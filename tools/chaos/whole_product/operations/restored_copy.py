@@ -53,7 +53,8 @@ def is_possible(env: Environment) -> bool:
 def use_copy(env: Environment, rng: random.Random, nodes: list[Node]) -> None:
     node = rng.choice(nodes)
     env.until("the copy is ready", lambda: all(each.status().get("ready") for each in nodes))
-    files_before = env.file_status(node)["count"]  # before the rule for read messages can delete any
+    # The files are counted before the rule for read messages can delete any.
+    files_before = env.until("the copy reports its files", lambda: env.file_status(node))["count"]
     reader = copy.copy(env.offline_reader)
     reader.home = shutil.copytree(reader.home, node.cluster.directory / "reader")
     env.until("the copy serves an inbox with its files", lambda: reader.inbox("--from", 1, node=node)[0])
