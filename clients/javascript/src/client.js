@@ -230,10 +230,9 @@ export class Signet {
   takeBack (sent) { return this.#device.unsends.takeBack(sent) }
 
   async emptyInbox ({ unread = false } = {}) {
-    await this.#attached(async (current) => {
-      const connection = unread ? current : await this.#device.confirmed()
-      await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.handled })
-    })
+    // It is not repeated on the next connection, where it could delete messages that have arrived since.
+    const connection = await (unread ? this.#device.attachment.attached() : this.#device.confirmed())
+    await connection.request({ which: 'emptyInbox', emptyInbox: unread ? Number.MAX_SAFE_INTEGER : this.#device.handled })
   }
 
   // ---- of messengers ------------------------------------------------------------------------------------------------

@@ -86,3 +86,9 @@ test('an object is read, and erased', async (t) => {
   await losingAnswer(t, requestTo('erase'), () => me.erase(found))
   assert.equal(await me.latest(version.permalink), undefined)
 })
+
+test('an inbox is not emptied a second time', async (t) => {
+  const me = await messengers(t, node)()
+  const empty = () => assert.rejects(me.emptyInbox({ unread: true }), { code: 'withheld' })
+  await losingAnswer(t, requestTo('emptyInbox'), empty)
+})

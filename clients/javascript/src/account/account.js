@@ -119,6 +119,7 @@ export class Account {
   /** Merges the snapshot into this store. @param {Connection} connection @param {Pair} [pair] that opens it */
   load(connection, pair) {
     this.#uploadedBytes = 0
+    this.#size = 0
     return this.#persist(connection, (mayRetry) => this.#read(connection, mayRetry, pair))
   }
 
