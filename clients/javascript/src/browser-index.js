@@ -7,22 +7,23 @@ const keyOf = (/** @type {string} */ key) => ['index', key]
 /**
  * @param {IDBDatabase} database
  * @param {(changes: Record<string, string | null>, keyOf: (key: string) => IDBValidKey) => Promise<void>} write
+ * @param {<T>(work: Promise<T>) => Promise<T>} unlessLost rejects as soon as the browser has deleted the database
  * @returns {import('./messenger/history-index.js').OrderedStore}
  */
-export function browserIndex(database, write) {
+export function browserIndex(database, write, unlessLost) {
   const read = () => database.transaction('values').objectStore('values')
   return {
     async get(names) {
       const values = read()
       const keys = names.map(keyOf)
-      return withBlobTexts(database, keys, await Promise.all(keys.map((key) => settled(values.get(key)))))
+      return withBlobTexts(database, keys, await unlessLost(Promise.all(keys.map((key) => settled(values.get(key))))))
     },
 
     async range({ gt, lt, limit, reverse = false }) {
       const request = read().openCursor(IDBKeyRange.bound(keyOf(gt), keyOf(lt), true, true), reverse ? 'prev' : 'next')
       const keys = []
       const values = []
-      for (let cursor; keys.length < limit && (cursor = await settled(request)); ) {
+      for (let cursor; keys.length < limit && (cursor = await unlessLost(settled(request))); ) {
         keys.push(cursor.key)
         values.push(cursor.value)
         if (keys.length < limit) cursor.continue()
@@ -31,6 +32,6 @@ export function browserIndex(database, write) {
       return keys.map((key, i) => [key[1], texts[i]])
     },
 
-    write: (changes) => write(changes, keyOf)
+    write: (changes) => unlessLost(write(changes, keyOf))
   }
 }

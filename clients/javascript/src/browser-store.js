@@ -53,6 +53,12 @@ export function browserStore (name) {
   async function explain (error) {
     throw isLost || error.name === 'InvalidStateError' || await findOwner().catch(() => owner) === undefined ? missingStore() : error
   }
+  const rejecters = new Set()
+  /** Chromium never ends a transaction that begins while it deletes the database. */
+  const unlessLost = (work) => new Promise((resolve, reject) => {
+    rejecters.add(reject)
+    work.then(resolve, reject).finally(() => rejecters.delete(reject))
+  })
   async function write (changes, keyOf, mayUseBlobs = true) {
     const transaction = begin()
     const values = transaction.objectStore('values')
@@ -80,7 +86,7 @@ export function browserStore (name) {
       database.onclose = database.onversionchange = () => {
         isLost = true
         database.close()
-        onLost(missingStore())
+        for (const fail of [onLost, ...rejecters]) fail(missingStore())
       }
       navigator.storage?.persist?.().catch(() => {})  // a refusal shows in navigator.storage.persisted()
       if (locks) release = await new Promise((resolve) => locks.request(`signet ${owner}`, () => new Promise((end) => resolve(() => end(null)))))
@@ -88,7 +94,7 @@ export function browserStore (name) {
       const values = transaction.objectStore('values')
       values.put(owner, 'owner')
       const named = IDBKeyRange.upperBound([], true)  // array keys belong to the history index and to blobs
-      const [keys, texts] = await Promise.all([settled(values.getAllKeys(named)), settled(values.getAll(named)), finished(transaction)])
+      const [keys, texts] = await unlessLost(Promise.all([settled(values.getAllKeys(named)), settled(values.getAll(named)), finished(transaction)]))
       const whole = await withBlobTexts(database, keys, texts)
       wasLost = !keys.includes('identity') && attempt(() => localStorage.getItem(marker)) === 'used'
       if (keys.includes('identity')) attempt(() => localStorage.setItem(marker, 'used'))
@@ -99,7 +105,7 @@ export function browserStore (name) {
       return Object.fromEntries(keys.map((key, i) => [key, whole[i]]).filter(([key]) => key !== 'owner'))
     },
     async write (changes) {
-      await write(changes, (key) => key).catch(explain)
+      await unlessLost(write(changes, (key) => key).catch(explain))
       if (changes.identity) attempt(() => localStorage.setItem(marker, 'used'))
     },
     /** A transaction of a frozen tab would block the other tabs. */
@@ -114,7 +120,7 @@ export function browserStore (name) {
       attempt(() => localStorage.removeItem(marker))
       for (const kind of ['signet-files', 'signet']) await settled(indexedDB.deleteDatabase(`${kind} ${name}`))
     },
-    openIndex: async () => browserIndex(database, (changes, keyOf) => write(changes, keyOf).catch(explain)),
+    openIndex: async () => browserIndex(database, (changes, keyOf) => write(changes, keyOf).catch(explain), unlessLost),
     keepFile: (id, file) => withFiles((files) => files.put(file, id)),
     findFile: (id) => withFiles((files) => files.get(id)),
     dropFile: (id) => withFiles((files) => files.delete(id)),

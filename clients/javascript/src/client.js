@@ -7,7 +7,7 @@ import { checkPrivacy } from './message.js'
 import { findVersion, nextVersion } from './objects.js'
 import { runQuery } from './queries.js'
 import { isGroup } from './queue.js'
-import { closedError, isHexId, mayBeUnawaited, permalinkOf, textOf, wrong } from './values.js'
+import { closedError, isHexId, mayBeUnawaited, needsMessengerError, permalinkOf, textOf, wrong } from './values.js'
 
 /** What applications use. types/index.d.ts says what each member does. */
 export class Signet {
@@ -105,7 +105,7 @@ export class Signet {
   }
 
   get #messenger () {
-    if (!this.#device.messenger) throw wrong('This needs Signet.open({ messenger: true })')
+    if (!this.#device.messenger) throw needsMessengerError()
     return this.#device.messenger
   }
 

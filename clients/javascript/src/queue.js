@@ -3,7 +3,7 @@ import { SignetError } from './errors.js'
 import { ReceivedFile, readCard } from './files/received.js'
 import { Tree, fileType } from './files/tree.js'
 import { draftOf } from './message.js'
-import { attempt, merged, textOf, wrong } from './values.js'
+import { attempt, merged, needsMessengerError, textOf, wrong } from './values.js'
 
 /**
  * @typedef {import('./message.js').Draft} Draft
@@ -41,7 +41,7 @@ export class Queue {
     const { rosters, uploads, state } = this.#parts
     const group = isGroup(to) ? to : undefined
     if (group && how.version) throw wrong('Versions can be sent to people and bots, but not to groups')
-    if (group && !rosters) throw wrong('This needs Signet.open({ messenger: true })')
+    if (group && !rosters) throw needsMessengerError()
     const recipient = group && rosters ? rosters.joined(group).bot : to
     /** @type {(body: unknown, more?: object) => Draft} */
     const draft = (body, more) =>

@@ -4,7 +4,7 @@ import { makeVersion } from './identity.js'
 import { readPaper } from './paper.js'
 import { notLoaded } from './parts.js'
 import { missingStore } from './store-format.js'
-import { attempt, inTurn, isHexId, textOf, wrong } from './values.js'
+import { attempt, hasRecoveryKeyError, inTurn, isHexId, textOf, wrong } from './values.js'
 
 /**
  * @typedef {ReturnType<typeof keyPair>} Pair
@@ -327,8 +327,7 @@ export class Self {
       if (!update || (absent.length > 0 && !equals)) {
         throw new SignetError('not_authorized', 'Only the first device of this identity can change it')
       }
-      if (fields.recovery && previous.paper && !pairs.has(previous.paper))
-        throw wrong('There is a recovery key. To make another, pass it as `replace`')
+      if (fields.recovery && previous.paper && !pairs.has(previous.paper)) throw hasRecoveryKeyError()
       // Durable first: an identity with a key that nobody has could never change again.
       if (add && !equals) await this.keep({ seeds: [...seeds, hex(add.seed)] })
       const updateKey = pairOf(update)

@@ -38,6 +38,8 @@ export const isHexId = (/** @type {unknown} */ value) => typeof value === 'strin
 export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
 export const closedError = () => new SignetError('closed', 'The client was closed')
 export const cancelledError = () => new SignetError('aborted', 'The upload was cancelled')
+export const needsMessengerError = (where = '') => wrong(`This needs Signet.open({ messenger: true })${where}`)
+export const hasRecoveryKeyError = () => wrong('There is a recovery key. To make another, pass it as `replace`')
 export const takenOverError = () => new SignetError('taken_over', 'Another tab has opened this store')
 
 /** @param {string} value */

@@ -50,6 +50,8 @@ async function tab(t, options) {
 }
 
 const sees = (page, text) => until(() => page.evaluate((text) => seen.includes(text), text))
+const evict = async (page) =>
+  (await page.createCDPSession()).send('Storage.clearDataForOrigin', { origin, storageTypes: 'indexeddb' })
 const friend = (t) => peopleAt(t, node)({ messenger: true, marks: false })
 
 test('every tab can use the whole client, also after the first one has closed', async (t) => {
@@ -120,12 +122,27 @@ for (const shared of [false, true]) {
   test(`an evicted store is reported${shared ? ' to the tabs that share it' : ''}`, { skip: isFirefox }, async (t) => {
     const options = { store: `evicted ${shared}`, shared }
     const page = await tab(t, options)
-    await (await page.createCDPSession()).send('Storage.clearDataForOrigin', { origin, storageTypes: 'indexeddb' })
+    await evict(page)
     await sees(page, 'store_damaged missing')
     assert.notEqual(await load(page, options), page.result)
     await sees(page, 'store_damaged missing')
   })
 }
+
+test('an eviction is reported although a write never ends', { skip: isFirefox }, async (t) => {
+  const page = await tab(t, { store: 'evicted while writing', shared: false })
+  // Chromium does this to a transaction that begins during the eviction, which a test cannot time.
+  await page.evaluate(
+    () =>
+      new Promise((resolve) => {
+        for (const handler of ['oncomplete', 'onabort'])
+          Object.defineProperty(IDBTransaction.prototype, handler, { set: () => resolve() })
+        me.profile = 'changed'
+      })
+  )
+  await evict(page)
+  await sees(page, 'store_damaged missing')
+})
 
 /** Runs in a tab. It records in localStorage what is reported as stored, because the tab may end at any time. */
 function sendBurst(chats, name, pauses) {

@@ -1,7 +1,7 @@
 import { hex, join, lock, unhex } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { makePaper, readPaper } from '../paper.js'
-import { inTurn, wrong } from '../values.js'
+import { hasRecoveryKeyError, inTurn } from '../values.js'
 
 /** Makes and replaces the recovery key. Durable: `unreturned`, the keys that may be published, and that the application does not have. */
 export class RecoveryKeys {
@@ -59,7 +59,7 @@ export class RecoveryKeys {
     const also = [...(replace ? [replace] : []), ...unreturned]
       .map((text) => readPaper(text).pair)
       .find(({ publicKey }) => hex(publicKey) === current)
-    if (current && !also) throw wrong('There is a recovery key. To make another, pass it as `replace`')
+    if (current && !also) throw hasRecoveryKeyError()
     await state.save({ unreturned: [...unreturned, paper.text] })
     const recovery = join(paper.pair.publicKey, lock(paper.lockKey, unhex(self.stored.update ?? '')))
     // Once it is published it must reach its owner, since nothing else can replace it.

@@ -3,7 +3,7 @@ import { ready } from '../crypto.js'
 import { Events } from '../events.js'
 import { Pace } from '../files/pace.js'
 import { nextVersion } from '../objects.js'
-import { cancelledError, closedError, mayBeUnawaited, plainError, wrong } from '../values.js'
+import { cancelledError, closedError, mayBeUnawaited, needsMessengerError, plainError, wrong } from '../values.js'
 import { HostLink } from './host-link.js'
 import { fromWire, mirrored, mirroredOfMessengers } from './wire.js'
 
@@ -47,7 +47,7 @@ export class SharedClient {
     for (const name of [...mirrored, ...mirroredOfMessengers].filter((each) => each !== 'profile')) {
       /** @this {SharedClient} */
       const get = function () {
-        if (!(name in this.#link.properties)) throw wrong('This needs Signet.open({ messenger: true }) in every tab')
+        if (!(name in this.#link.properties)) throw needsMessengerError(' in every tab')
         return this.#link.properties[name]
       }
       Object.defineProperty(this.prototype, name, { get })
