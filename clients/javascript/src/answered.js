@@ -2,12 +2,12 @@ import { merged } from './values.js'
 
 /** @typedef {import('./message.js').Outgoing} Outgoing */
 
-/** So many messages, and characters of theirs, are kept beyond their outcome; above it the oldest go. */
+/** Limits on the number and total size of messages kept after their outcome. The oldest are dropped first. */
 const countMax = 1000
 const charactersMax = 8 * 1024 * 1024
 /** A tree head covers a message some seconds after it was accepted. */
 const proofMsMin = 3000
-const patienceMsMax = 600000
+const backoffMsMax = 600000
 
 /**
  * Messages that have an outcome, but no proof of it yet. What is durable: each of them under `answered/`, with its number, its
@@ -60,12 +60,12 @@ export class Answered {
   }
 
   /**
-   * A message has come to its end. Returns what to store.
+   * Records the outcome of a message. Returns the changes to store.
    * @param {any} message @param {{ error?: Error, index?: number }} fields
    */
   add(message, { error, index }) {
     const { id, notBefore, isSecondTry, isOfEarlierRun, askAt, pauseMs, asks, ...rest } = message
-    // What a node refuses twice is refused.
+    // A second refusal is final.
     /** @type {Record<string, object | null>} */
     const changes = error && message.outcome ? this.#drop([message]) : {}
     if (!error)
@@ -82,13 +82,16 @@ export class Answered {
     return changes
   }
 
-  /** There is proof of number n of this lane: of all up to it. Returns what to store. @param {string} to @param {number} n */
+  /**
+   * Drops the messages of a lane up to n, because a proof of n covers them all. Returns the changes to store.
+   * @param {string} to @param {number} n
+   */
   forget(to, n) {
     return this.#drop(this.#find((each) => each.to === to && each.n <= n))
   }
 
   /**
-   * A lane is sent again without gaps, so the messages before an expired one go with it. Returns what to store.
+   * A lane is sent again without gaps, so the messages before an expired one are dropped too. Returns what to store.
    * @param {number} now
    */
   dropExpired(now) {
@@ -98,7 +101,7 @@ export class Answered {
     )
   }
 
-  /** The newest accepted message of a lane that it is time to ask about. @param {number} now */
+  /** Among the newest accepted messages of each lane, the one whose proof request is due first. @param {number} now */
   unproven(now) {
     this.#newest ??= new Map(this.#find(({ outcome }) => outcome === 'accepted').map((each) => [each.to, each]))
     let first
@@ -109,10 +112,10 @@ export class Answered {
     return first
   }
 
-  /** There is no proof yet: longer and longer pauses. @param {Outgoing} message @param {number} now */
+  /** Schedules the next proof request with exponential backoff. @param {Outgoing} message @param {number} now */
   askLater(message, now) {
     message.asks = (message.asks ?? 0) + 1
-    message.pauseMs = Math.min((message.pauseMs ?? proofMsMin / 2) * 2, patienceMsMax)
+    message.pauseMs = Math.min((message.pauseMs ?? proofMsMin / 2) * 2, backoffMsMax)
     message.askAt = now + message.pauseMs
   }
 
@@ -137,7 +140,8 @@ export class Answered {
   }
 
   /**
-   * Accepted messages of a lane from number n on; none if n itself is not here. They stay stored until they have another outcome.
+   * Removes and returns the accepted messages of a lane from number n on, or none if n itself is missing. They stay in
+   * the store until they have another outcome.
    * @param {string} to @param {number} n
    */
   takeBack(to, n) {
@@ -145,21 +149,27 @@ export class Answered {
     return first?.n === n ? this.takeAfter(to, n - 1) : []
   }
 
-  /** The same of all that are here behind number n. @param {string} to @param {number} n */
+  /** Like `takeBack`, for all accepted messages after number n. @param {string} to @param {number} n */
   takeAfter(to, n) {
     const found = this.#find((each) => each.to === to && each.outcome === 'accepted' && each.n > n)
     for (const { id } of found) this.#remove(id)
     return found
   }
 
-  /** Refused messages of a lane that may stand under this number or above. @param {string} to @param {number} n */
+  /**
+   * Removes and returns the refused messages of a lane with number n or higher, which the cluster may have after all.
+   * @param {string} to @param {number} n
+   */
   takeRefused(to, n) {
     const found = this.#find((each) => each.to === to && each.outcome === 'refused' && each.n >= n)
     for (const { id } of found) this.#remove(id)
     return found
   }
 
-  /** Accepted messages above the end of their lane: it went back for them before a crash. @param {(to: string) => number} lastOf */
+  /**
+   * Removes and returns accepted messages past the end of their lane, which was rewound for them before a crash.
+   * @param {(to: string) => number} lastOf
+   */
   beyond(lastOf) {
     const found = this.#find((each) => each.outcome === 'accepted' && each.n > lastOf(each.to))
     for (const { id } of found) this.#remove(id)

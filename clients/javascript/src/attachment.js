@@ -4,18 +4,20 @@ import { SignetError } from './errors.js'
 
 /** Reconnecting: full jitter below a bound that doubles from the first value to the second. */
 const backoffMs = [500, 60000]
-/** An attachment that lasted so long was a good one: the next attempt begins with a short wait again. */
+/** A connection that lasts this long resets the backoff. */
 const steadyMs = 10000
 /** Limits the doublings after a node has answered that its inbox is shorter than ours: that is no outage. */
 const doublingsWhenBehindMax = 3
 export const connectMsMax = 20000
-/** So often a tab that owns the store comes back when one that has lost it logs in behind it. */
-const comebacksMax = 3
-/** After these the client does not come back by itself: a person has to look. */
-const final = ['store_failed', 'invalid_argument', 'closed']
-/** So do these, from a node of ours: to come back would put out whoever has come instead. */
-const farewells = ['taken_over', 'revoked_key']
-/** These end it only if every node says so in turn: one that lies must not keep us from the others. */
+/** How many times the tab that owns the store reconnects after the login of a former owner has displaced it. */
+const reclaimsMax = 3
+/** These errors need manual intervention, so the client does not reconnect. */
+const fatalCodes = ['store_failed', 'invalid_argument', 'closed']
+/** These are fatal if a trusted node sends them: reconnecting would displace the client that has taken over. */
+const evictionCodes = ['taken_over', 'revoked_key']
+/**
+ * These are fatal only if every node returns one in a row, so that a dishonest node cannot block access to the others.
+ */
 const refusals = ['login_refused', 'not_invited', 'banned', 'node_key', 'other_cluster', 'protocol_error']
 /** A request fails with the error that has ended its connection. After these, it can be repeated on the next connection. */
 export const interruptions = ['disconnected', 'untrue', 'withheld', 'bad_delivery']
@@ -26,7 +28,7 @@ const unavailableAdvice =
 
 /**
  * Runs `work`, and runs it again on the next connection if its own ends first, so it must be safe to repeat. The client itself ends
- * connections after a restore of the cluster. A node's false answer is for the caller to see.
+ * connections after a restore of the cluster. An `untrue` error is passed to the caller.
  * @template T @param {Pick<Attachment, 'attached' | 'pause'>} attachment @param {(connection: Connection) => Promise<T>} work
  * @returns {Promise<T>}
  */
@@ -42,7 +44,7 @@ export async function withConnection(attachment, work) {
   }
 }
 
-/** Keeps a device attached to one of its nodes. */
+/** Keeps a device connected to one of its nodes. */
 export class Attachment {
   static uses = /** @type {const} */ ([
     'begin',
@@ -62,7 +64,7 @@ export class Attachment {
   #parts
   /** @type {Connection | null} */
   #latest = null // the connection, or the attempt at one
-  /** The same while it is attached. @type {Connection | null} */
+  /** Equals `#latest` while the connection is established, and is null otherwise. @type {Connection | null} */
   connection = null
   #connectedAt = 0
   #awaiting = new Set() // {resolve, reject} of whoever waits for a connection
@@ -73,10 +75,10 @@ export class Attachment {
   /** @param {import('./parts.js').Parts<typeof Attachment.uses>} parts */
   constructor(parts) {
     this.#parts = parts
-    globalThis.document?.addEventListener('visibilitychange', this.#look)
+    globalThis.document?.addEventListener('visibilitychange', this.#onVisibilityChange)
   }
 
-  #look = () => {
+  #onVisibilityChange = () => {
     this.#latest?.watch?.look()
     if (this.inFront && !this.connection) this.endPauses()
   }
@@ -87,21 +89,21 @@ export class Attachment {
 
   set inFront(value) {
     this.#parts.options.inFront = value
-    this.#look()
+    this.#onVisibilityChange()
   }
 
   get isAwaited() {
     return this.#awaiting.size > 0
   }
 
-  /** One attempt after the other, each with a new proof, until the client is closed or a person has to look. */
+  /** Reconnects, each time with a new login proof, until the client is closed or an error is fatal. */
   async run() {
     const { urls } = this.#parts.options
     let failures = 0
     let refused = 0
-    let comebacks = 0
+    let reclaims = 0
     for (let attempt = 0; !this.#parts.closed; ++attempt) {
-      const error = await this.#stay(urls[attempt % urls.length]).catch((problem) => problem)
+      const error = await this.#runConnection(urls[attempt % urls.length]).catch((problem) => problem)
       if (this.connection && Date.now() - this.#connectedAt > steadyMs) failures = 0
       this.connection = null
       this.#parts.inbox.detach()
@@ -109,9 +111,9 @@ export class Attachment {
       refused = this.#isRefusal(error) ? refused + 1 : 0
       // One refusal of a login may come from a node that has not heard of a new device yet.
       const isRefused = refused >= Math.max(urls.length, error.code === 'login_refused' ? 2 : 1)
-      const isOwner = error.code === 'taken_over' && (await this.#parts.store.isOwner?.()) && comebacks++ < comebacksMax
-      const isFarewell = farewells.includes(error.code) && !isOwner && this.#latest?.nodeKey !== undefined
-      if (!(error instanceof SignetError) || final.includes(error.code) || isFarewell || isRefused)
+      const isOwner = error.code === 'taken_over' && (await this.#parts.store.isOwner?.()) && reclaims++ < reclaimsMax
+      const isEvicted = evictionCodes.includes(error.code) && !isOwner && this.#latest?.nodeKey !== undefined
+      if (!(error instanceof SignetError) || fatalCodes.includes(error.code) || isEvicted || isRefused)
         return this.#parts.stop(error)
       const isBehind = error.cause instanceof SignetError && error.cause.code === 'not_found'
       if (isBehind) failures = Math.min(failures, doublingsWhenBehindMax)
@@ -122,8 +124,8 @@ export class Attachment {
   }
 
   /**
-   * Is this for a person? Who has proved no key can only keep us waiting; and once we were let in, so can everybody who is not
-   * our node.
+   * Whether this refusal counts towards stopping the client. A peer that has not proved its key can only cause a retry,
+   * except with a protocol error. After the first successful login, only refusals from a trusted node count.
    * @param {SignetError} error
    */
   #isRefusal({ code }) {
@@ -134,8 +136,11 @@ export class Attachment {
     )
   }
 
-  /** Attaches, and resolves with the reason when that is over. @param {string} url @returns {Promise<SignetError>} */
-  async #stay(url) {
+  /**
+   * Connects, and resolves with the reason when the connection ends.
+   * @param {string} url @returns {Promise<SignetError>}
+   */
+  async #runConnection(url) {
     const { self, state } = this.#parts
     const { entry } = self.stored
     // The cluster may have been restored from a backup that is older than this identity.
@@ -171,7 +176,7 @@ export class Attachment {
       await self
         .enter(connection)
         .finally(() => connection.close(new SignetError('disconnected', 'This device logs in with its own key now')))
-      return this.#parts.closed ?? this.#stay(url)
+      return this.#parts.closed ?? this.#runConnection(url)
     }
     await this.#parts.prepare(connection)
     await connection.subscribed
@@ -185,7 +190,8 @@ export class Attachment {
   }
 
   /**
-   * The node keys that the application has named, else the one that we have met there, else that of the invitation.
+   * The trusted node keys: those that the application has configured, else the one last seen at this URL, else that of
+   * the invitation.
    * @param {string} url
    */
   #knownAt(url) {
@@ -194,7 +200,7 @@ export class Attachment {
   }
 
   /**
-   * Throws if this is no node that we know, and none that such a one vouches for.
+   * Throws if the node is neither trusted nor vouched for by a trusted node, or if it belongs to another cluster.
    * @param {string} url @param {string} nodeKey @param {string} cluster @param {boolean} isVouched
    */
   #trust(url, nodeKey, cluster, isVouched) {
@@ -211,7 +217,10 @@ export class Attachment {
     }
   }
 
-  /** Another node may have a majority, if we know another one. @param {Connection} connection */
+  /**
+   * Drops the connection if another node is configured, because that node may have a quorum.
+   * @param {Connection} connection
+   */
   leave(connection) {
     if (this.#parts.options.urls.length > 1)
       connection.drop(new SignetError('disconnected', 'The node has no majority'))
@@ -242,7 +251,7 @@ export class Attachment {
     }
   }
 
-  /** Waits, but not when the network comes back or the client is closed. @param {number} ms */
+  /** Sleeps, and wakes early when the network comes back or the client is closed. @param {number} ms */
   pause(ms) {
     return new Promise((resolve) => {
       const timer = setTimeout(() => end(), ms)
@@ -263,7 +272,7 @@ export class Attachment {
 
   /** @param {SignetError} error */
   end(error) {
-    globalThis.document?.removeEventListener('visibilitychange', this.#look)
+    globalThis.document?.removeEventListener('visibilitychange', this.#onVisibilityChange)
     this.#latest?.drop(error)
     this.connection = null
     for (const { reject } of this.#awaiting) reject(error)

@@ -1,4 +1,4 @@
-// docs/protocol.md, sections 16.1 and 16.3: reader records and boxes.
+// docs/protocol.md, sections 16.1 and 16.3: key announcements and boxes (encrypted message bodies).
 import { equal, hash, hex, join, lock, number, random, seal, unhex, unlock, verifies } from './crypto.js'
 import { bodyBytesMax, isId } from './envelope.js'
 import { SignetError } from './errors.js'
@@ -32,8 +32,16 @@ const refuse = (reason) => {
 
 /** @type {(device: import('./self.js').Pair, cluster: Uint8Array, who: string, reader: Reader) => Uint8Array} */
 export function makeReader(device, cluster, who, { step, time, reads, key }) {
-  const said = join([1], unhex(who), device.publicKey, number(step, 8), number(time, 8), number(reads, 4), unhex(key))
-  return join(said, device.sign('reader', cluster, said))
+  const payload = join(
+    [1],
+    unhex(who),
+    device.publicKey,
+    number(step, 8),
+    number(time, 8),
+    number(reads, 4),
+    unhex(key)
+  )
+  return join(payload, device.sign('reader', cluster, payload))
 }
 
 /** Undefined unless a device has signed it for this person and cluster. @type {(raw: Uint8Array, cluster: Uint8Array, who: string) => (Reader & { device: string }) | undefined} */
@@ -69,7 +77,7 @@ export const placeBytes = ({ clusterId, author, recipient, signingKey, n = 0, pr
   )
 
 /**
- * A key of small order harms only who has published it: its slot holds nothing.
+ * A public key of small order affects only the device that has published it: its slot is filled with zeros.
  * @type {(readingKeys: string[], secret?: Uint8Array) => BoxKey}
  */
 export function keyForDevices(readingKeys, secret = random(32)) {

@@ -3,7 +3,7 @@
 /** A moment according to both clocks. @typedef {{ local: number, cluster: number }} Times */
 
 /**
- * The first stamp of something. A stamp from the future was made while a clock was wrong, and is replaced.
+ * Keeps the earliest timestamp by each clock. One in the future was taken while a clock was wrong, and is replaced.
  * @type {(stamp: Times | undefined, now: Times) => Times}
  */
 export const earliest = (stamp, now) => ({
@@ -24,7 +24,7 @@ export class Clock {
     this.#onHeard = resolve
   })
 
-  /** @param {unknown} clusterMs what a node has just said; one of release 0.2.0 says nothing */
+  /** @param {unknown} clusterMs the time that a node has just reported; a 0.2.0 node reports none */
   hear(clusterMs) {
     if (Number.isSafeInteger(clusterMs)) this.#offset = Number(clusterMs) - performance.now()
     this.#onHeard()

@@ -68,7 +68,10 @@ export function readCutoff(raw) {
   }
 }
 
-/** Of the version that removed this device. @param {{ devices: string[], cutoff?: Uint8Array }[]} versions @param {string} device */
+/**
+ * The cutoff in the identity version that removed this device.
+ * @param {{ devices: string[], cutoff?: Uint8Array }[]} versions @param {string} device
+ */
 export function cutoffOf(versions, device) {
   const last = versions.findLastIndex(({ devices }) => devices.includes(device))
   return last < 0 ? undefined : readCutoff(versions[last + 1]?.cutoff)

@@ -42,7 +42,7 @@ import { closedError } from './values.js'
 
 const closingMsMax = 5000
 const confirmMsMax = 20000
-const tendingMs = 3600000
+const maintenanceMs = 3600000
 /** The rows of what an application displays. */
 const shownRows = /^(out|wish|upload|history|contact|group|charter|missing|aside)\/|^profile\/wished/
 /** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
@@ -51,15 +51,18 @@ const [retryMsMin, retryMsMax] = [500, 30000]
 /** One opening of a store: it creates the parts of the client, and starts and stops them. */
 export class Device {
   isClosing = false
-  /** Why it has ended. @type {SignetError | null} */
+  /** Why the device has stopped. @type {SignetError | null} */
   closed = null
   /** @type {Promise<void> | null} */
   #stopped = null
   #onEnd
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
-  /** Where the inbox ended at what time: when it is read so far, keys that were old then can go. @type {{ position: number, time?: import('./clock.js').Times } | null} */
-  #goal = null
+  /**
+   * The end of the inbox at a given time. Once it is read that far, keys that had expired by then can be deleted.
+   * @type {{ position: number, time?: import('./clock.js').Times } | null}
+   */
+  #catchUpTarget = null
   /** @type {Connection | null} */
   #readsOn = null
 
@@ -138,18 +141,18 @@ export class Device {
     this.sender = create(Sender)
     this.messenger = this.options.messenger ? create(Messenger) : undefined
     this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
-      handle: (/** @type {InboxEntry} */ entry) => this.receiver.take(entry).then(() => this.#forget()),
+      handle: (/** @type {InboxEntry} */ entry) => this.receiver.take(entry).then(() => this.#finishCatchUp()),
       tellGone: (/** @type {any} */ gone) => {
         if (!this.messenger?.handover.isPart(gone.link)) {
           this.emit('gone', gone)
           this.messenger?.noteGone()
         }
-        this.#forget()
+        this.#finishCatchUp()
       },
       tellReadAgain: (hasChanged) => this.restore.inboxIsReadAgain(hasChanged),
       tellKnown: (entry) => {
         this.restore.noteKnown(entry)
-        this.#forget()
+        this.#finishCatchUp()
       },
       acknowledgeMax: () => Math.min(this.heldFiles.acknowledgeMax, this.messenger?.backlog.handledMax ?? Infinity),
       report: (/** @type {SignetError} */ error) => this.report(error),
@@ -159,7 +162,7 @@ export class Device {
     await this.messenger?.history.load()
   }
 
-  /** Who takes what comes on each topic. @type {Record<string, (payload: any) => void>} */
+  /** The handler for each topic. @type {Record<string, (payload: any) => void>} */
   takers = {
     receipts: (payload) => this.sender.takeReceipt(payload),
     seal: (payload) => this.sender.prover.take(payload),
@@ -192,7 +195,10 @@ export class Device {
     setTimeout(() => this.report(new SignetError('store_damaged', what, { reason: 'missing', advice })))
   }
 
-  /** For work that the next connection does again. @param {Connection} connection @param {Promise<unknown>} work */
+  /**
+   * Reports a failure instead of rejecting. For work that the next connection repeats.
+   * @param {Connection} connection @param {Promise<unknown>} work
+   */
   onTheSide(connection, work) {
     return work.catch((error) => {
       if (!connection.isOver && !this.closed) this.report(error)
@@ -200,8 +206,8 @@ export class Device {
   }
 
   /**
-   * Before a connection counts, and every hour: who hears of us next finds a key. A device without one misses private messages, so a
-   * temporary failure is retried soon.
+   * Runs before a connection is used, and then hourly, so that senders always find an encryption key. A device without
+   * one misses private messages, so a temporary failure is retried soon.
    * @param {Connection} connection
    */
   async prepare(connection, retryMs = retryMsMin) {
@@ -223,9 +229,9 @@ export class Device {
     if (this.account.isUsed) this.account.changed()
     this.#timer = mustRetry
       ? setTimeout(() => this.prepare(connection, Math.min(2 * retryMs, retryMsMax)), retryMs)
-      : setTimeout(() => this.prepare(connection), tendingMs)
-    this.#goal = this.readers.isOffered ? { position: this.readers.inboxEnd, time: this.clock.times } : null
-    this.#forget()
+      : setTimeout(() => this.prepare(connection), maintenanceMs)
+    this.#catchUpTarget = this.readers.isOffered ? { position: this.readers.inboxEnd, time: this.clock.times } : null
+    this.#finishCatchUp()
     this.uploads.forgetKeys()
     this.sender.dropExpired()
     this.receiver.dropExpired()
@@ -234,18 +240,18 @@ export class Device {
   }
 
   /** Does what has to wait until the inbox is read to where it ended at the last `prepare`. */
-  #forget() {
-    const goal = this.#goal
-    if (!goal || this.inbox.begun < goal.position) return
+  #finishCatchUp() {
+    const target = this.#catchUpTarget
+    if (!target || this.inbox.begun < target.position) return
     // Not before the position is stored, or a crash would bring back a message without its key.
     setTimeout(() => {
-      if (this.closed || this.#goal !== goal || this.inbox.handled < goal.position) return
-      this.#goal = null
-      this.keys.forget(goal.time)
+      if (this.closed || this.#catchUpTarget !== target || this.inbox.handled < target.position) return
+      this.#catchUpTarget = null
+      this.keys.forget(target.time)
       this.keyRequests.dropOld()
       this.restore.caughtUp()
-      this.messenger?.caughtUp(goal.time)
-      if (goal.time) this.heldFiles.expire(goal.time)
+      this.messenger?.caughtUp(target.time)
+      if (target.time) this.heldFiles.expire(target.time)
     })
   }
 
@@ -300,34 +306,34 @@ export class Device {
       this.#interrupt()
       const handling = Promise.race([this.messenger?.backlog.whenIdle(), this.attachment.pause(closingMsMax)])
       await Promise.all([this.inbox.stop(closingMsMax), handling, this.messenger?.contacts.sayGoodbye()])
-      const late = this.attachment.pause(closingMsMax)
+      const timeout = this.attachment.pause(closingMsMax)
       const unfinished = [
         this.account.flush(),
         this.sender?.whenOwnNotesSent(closingMsMax),
         this.outcomes.whenReported()
       ]
-      await Promise.race([Promise.all(unfinished), late])
+      await Promise.race([Promise.all(unfinished), timeout])
       await this.uploads.whenStored()
       await this.attachment.connection?.close(error)
     }
     await this.stop(error)
   }
 
-  /** Whoever waits looks again. */
+  /** Wakes all waiting tasks, so that they see `isClosing`. */
   #interrupt() {
     this.isClosing = true
     this.attachment.endPauses()
     this.receiver.wake()
   }
 
-  /** Ends everything, once; the first reason counts. @param {SignetError} error */
-  stop(error, isHeard = error.code === 'closed' || this.attachment.isAwaited) {
-    this.#stopped ??= this.#end(error, isHeard)
+  /** Stops all parts. Only the first call has an effect. @param {SignetError} error */
+  stop(error, isReported = error.code === 'closed' || this.attachment.isAwaited) {
+    this.#stopped ??= this.#end(error, isReported)
     return this.#stopped
   }
 
-  /** @param {SignetError} error @param {boolean} isHeard */
-  async #end(error, isHeard) {
+  /** @param {SignetError} error @param {boolean} isReported */
+  async #end(error, isReported) {
     this.closed = error
     this.#interrupt()
     clearTimeout(this.#timer)
@@ -335,6 +341,6 @@ export class Device {
     this.inbox?.halt()
     await this.messenger?.history.close()
     await this.state?.close()
-    this.#onEnd(error, isHeard)
+    this.#onEnd(error, isReported)
   }
 }

@@ -6,7 +6,7 @@ import { mayShare } from './lineage.js'
 import { wrong } from './values.js'
 
 /**
- * The key of a waiting message. `at`: when it was last found right. `audience`: a digest of whom it is for.
+ * The key of a queued message. `at`: when it was last validated. `audience`: a digest of its recipients.
  * @typedef {{ secret: string, head: string, at: number, audience?: string, devices?: string }} StoredKey
  * @typedef {{ sealed?: StoredKey, unreadableOn?: string[] }} Choice
  */
@@ -37,7 +37,7 @@ export class Encryption {
   }
 
   /**
-   * Returns the message's present key if that is still right. Throws what the message is refused with.
+   * Keeps the message's current key if it is still valid. Throws if the message must be refused.
    * @param {any} message @returns {Choice}
    */
   choose(message) {

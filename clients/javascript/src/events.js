@@ -23,13 +23,13 @@ const names = [
   'presence'
 ]
 /** @type {Record<string, string>} */
-const clearBecause = {
+const plaintextReasons = {
   bot: 'it is a bot, and the nodes that run it can read them',
   no_key: 'its client does not read private messages',
   older_cluster: 'a node runs an older release'
 }
 
-/** The listeners of an application. They outlive the openings of its store. */
+/** The application's listeners. They are kept when the store is reopened. */
 export class Events {
   /** @type {Record<string, Function[]>} */
   listeners = Object.fromEntries(names.map((name) => [name, []]))
@@ -68,7 +68,7 @@ export class Events {
     return emitted
   }
 
-  /** Nothing goes wrong silently. @param {unknown} error */
+  /** Emits the error, or logs it if there is no listener. @param {unknown} error */
   report(error) {
     if (this.listeners.error.length === 0) console.error(error)
     this.emit('error', error)
@@ -78,7 +78,7 @@ export class Events {
   tellClear(what) {
     if (this.has('clear')) return this.emit('clear', what)
     if (!this.#warnedOf.has(what.to))
-      console.warn(`signet: messages to ${what.to} are sent as plaintext: ${clearBecause[what.reason]}`)
+      console.warn(`signet: messages to ${what.to} are sent as plaintext: ${plaintextReasons[what.reason]}`)
     this.#warnedOf.add(what.to)
   }
 }

@@ -8,14 +8,14 @@ import { Seen } from './seen.js'
  * @typedef {import('./message.js').InboxEntry} InboxEntry
  */
 
-/** What a bot sends to many is a lane of its own, of which a reader gets only some numbers. */
+/** A bot's messages to multiple recipients form a separate lane, of which each recipient sees only some numbers. */
 const laneOf = (/** @type {InboxEntry} */ entry) => `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`
 
 /**
  * The lanes of an inbox: for each signing key the last message that the inbox has shown. Numbers rise by one and each message names
  * the one before, signed by its author; no node can change that. So lanes tell whether a node leaves out or repeats something.
  *
- * Normally an inbox goes on where it was left. If its positions turn out not to be true, it is read again from the beginning:
+ * Normally an inbox resumes at its stored position. If its positions turn out to be invalid, it is read again from the beginning:
  * then each lane, too, must begin again and rise without gap, and what was handled before is skipped (seen.js).
  */
 export class Lanes {
@@ -26,7 +26,10 @@ export class Lanes {
   #leftOut = new Set()
   /** Lanes of which the application was told that their numbers are used again. */
   #reused = new Set()
-  /** Positions that were said to be gone, and that no lane has missed yet. Each explains one number that is left out. */
+  /**
+   * The number of positions reported as deleted and not yet matched to a gap. Each accounts for one missing number in a
+   * lane.
+   */
   gone
 
   /**
@@ -41,7 +44,7 @@ export class Lanes {
     if (isAgain) this.begin()
   }
 
-  /** The inbox is read from its beginning from now on. */
+  /** Resets the lanes before the inbox is read again from the start. */
   begin() {
     for (const kind of ['from/', 'many/']) {
       for (const [key] of this.#state.under(kind))
@@ -61,7 +64,10 @@ export class Lanes {
     ++this.gone
   }
 
-  /** Why a node that tells the truth would not show this message here, or undefined. @param {InboxEntry} entry */
+  /**
+   * Returns an error if an honest node would not deliver this message here, and otherwise undefined.
+   * @param {InboxEntry} entry
+   */
   judge(entry) {
     const last = this.#state.peek(laneOf(entry))
     const lastN = last?.n ?? last ?? 0
@@ -88,7 +94,7 @@ export class Lanes {
   }
 
   /**
-   * Of a new message: an error to report, once for each lane, if its number was used by one that was handled.
+   * Returns an error to report, once per lane, if this new message reuses the number of a handled one.
    * @param {InboxEntry} entry
    */
   findReuse(entry) {
@@ -107,7 +113,7 @@ export class Lanes {
     return this.#seen.add(laneOf(entry), entry)
   }
 
-  /** This message has been shown. Returns what to store. @param {InboxEntry} entry */
+  /** Advances the lane to this message. Returns the changes to store. @param {InboxEntry} entry */
   follow(entry) {
     const lane = laneOf(entry)
     if (isToMany(entry)) return { [lane]: entry.n }

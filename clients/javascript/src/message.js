@@ -1,4 +1,4 @@
-// Messages as the application gives and sees them.
+// Messages as the application sends and receives them.
 import { base64, hex, join, unbase64 } from './crypto.js'
 import { isToMany } from './envelope.js'
 import { ReceivedFile, readCard } from './files/received.js'
@@ -6,7 +6,7 @@ import { fileType } from './files/tree.js'
 import { isHexId, textOf, wrong } from './values.js'
 
 /**
- * What waits in the outbox; the body in base64. `isQuiet`: the application has not sent it. `quiet`: whose devices it does not wake.
+ * A queued message, with its body in base64. `isQuiet`: it is internal to the client. `quiet`: whose devices it does not wake.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
  *   expires?: number, privacy?: string, group?: string, sealed?: import('./encryption.js').StoredKey, isQuiet?: boolean, membership?: string, forDevice?: string,
  *   quiet?: string, admit?: object, queueId?: string, isLast?: boolean,
@@ -76,7 +76,7 @@ const versionOf = (/** @type {any} */ { permalink, version, link = new Uint8Arra
   previous: hex(previous)
 })
 
-/** Of a checked entry of the inbox. @returns {Facts} */
+/** Extracts the message fields from a verified inbox entry. @returns {Facts} */
 export const factsOf = (/** @type {any} */ entry) => ({
   from: hex(entry.author),
   to: hex(entry.recipient),
@@ -105,17 +105,18 @@ export const fromStored = (stored) => ({ ...stored, bytes: unbase64(stored.bytes
 export class Message {
   #client
   #facts
-  #card
+  #fileMetadata
 
   /** @param {Pick<import('./device.js').Device, 'client' | 'options'>} parts @param {Facts} facts */
   constructor({ client, options }, facts) {
     this.#client = client
     this.#facts = facts
     Object.assign(this, facts, { time: new Date(facts.time) })
-    this.#card = facts.type === fileType ? readCard(facts.bytes) : undefined
+    this.#fileMetadata = facts.type === fileType ? readCard(facts.bytes) : undefined
     const onOpened = () => options.present().heldFiles.release(facts.link)
     this.file =
-      this.#card && new ReceivedFile(this.#card, facts.contentType, () => options.present().attachment, onOpened)
+      this.#fileMetadata &&
+      new ReceivedFile(this.#fileMetadata, facts.contentType, () => options.present().attachment, onOpened)
   }
 
   /** @param {Message} message */
@@ -124,7 +125,7 @@ export class Message {
   }
 
   get text() {
-    return this.#card?.text ?? textOf(this.#facts.bytes)
+    return this.#fileMetadata?.text ?? textOf(this.#facts.bytes)
   }
 
   /** @param {any} content @param {import('signet-client').SendOptions} options */

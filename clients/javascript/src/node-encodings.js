@@ -16,7 +16,7 @@ const encoder = (encoding, otherwise) => (/** @type {unknown} */ bytes) => {
 }
 
 /**
- * Node.js skips what it cannot decode, so libsodium judges every text that is not in canonical form.
+ * Node.js skips what it cannot decode, so libsodium validates every text that is not in canonical form.
  * @param {'hex' | 'base64url'} encoding @param {(text: any) => Uint8Array} otherwise
  */
 const decoder = (encoding, otherwise) => (/** @type {unknown} */ text) => {

@@ -29,7 +29,7 @@ async function openVersion({ account, attachment, messenger, receiver }, entry) 
 }
 
 /**
- * The message with the highest version that is from us or to us, checked and opened; or undefined.
+ * Returns the highest version that this identity has sent or received, verified and decrypted; or undefined.
  * @param {ObjectParts} parts @param {string} permalink @param {{ upTo?: number, index?: number }} how @returns {Promise<any>}
  */
 export async function findVersion(parts, permalink, { upTo, index }) {

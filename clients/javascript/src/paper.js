@@ -30,7 +30,7 @@ export function makePaper(permalink) {
   return { ...keys, text: inParts(text, 4).join('-') }
 }
 
-/** Takes any case, blanks and dashes, O for 0, and I or L for 1. @param {string} text */
+/** Ignores case, whitespace and dashes, and reads O as 0, and I or L as 1. @param {string} text */
 export function readPaper(text) {
   const values = [
     ...String(text)

@@ -8,12 +8,12 @@ import { checkSeal, isSealOf, makeSealRequest, readSealAnswer } from './seals.js
  * @typedef {import('./message.js').Outgoing} Outgoing
  */
 
-/** So often a node may say that there is no proof yet: some minutes. */
+/** How many times a node may answer that there is no proof yet. With backoff, this takes a few minutes. */
 const asksMax = 6
 
 /**
- * A receipt is a node's word. So the cluster is asked for the seal of what was accepted, the newest message of a lane at a time.
- * Until there is one the outbox keeps these messages; if the node does not have them after all, they leave again.
+ * A receipt is only a node's claim, so this class requests a seal for the newest accepted message of each lane. The
+ * outbox keeps the messages until they have a seal, and sends them again if the node turns out not to have them.
  */
 export class Prover {
   #state
@@ -31,7 +31,8 @@ export class Prover {
   #timer
 
   /**
-   * nodeKeys: those that the application names. report(error) tells of a lie; flush() sends what leaves again.
+   * `nodeKeys` are the keys that the application trusts. `report` receives errors such as a false claim. `flush` sends
+   * requeued messages.
    * @param {State} state @param {Outbox} outbox @param {{ nodeKeys: string[], report: (error: Error) => void, flush: () => void }} fields
    */
   constructor(state, outbox, { nodeKeys, report, flush }) {
@@ -47,12 +48,15 @@ export class Prover {
     clearTimeout(this.#timer)
   }
 
-  /** What comes on the topic `seal`, right before the PUBACK of a request. @param {Uint8Array} payload */
+  /**
+   * Handles a payload on the topic `seal`, which arrives right before the PUBACK of its request.
+   * @param {Uint8Array} payload
+   */
   take(payload) {
     this.#answer = readSealAnswer(payload)
   }
 
-  /** Asks on this connection whenever it is time, one request after the other. @param {Connection | null} connection */
+  /** Requests seals on this connection as they become due, one at a time. @param {Connection | null} connection */
   async ask(connection) {
     this.#connection = connection
     clearTimeout(this.#timer)
@@ -69,7 +73,7 @@ export class Prover {
       await connection.subscribeToSeals()
       this.#answer = null
       await connection.publish('seal', makeSealRequest(message))
-      await this.#judge(connection, message, this.#answer)
+      await this.#handleAnswer(connection, message, this.#answer)
     } catch (/** @type {any} */ error) {
       if (!connection.isOver && !this.#isHalted) this.#report(error)
     }
@@ -78,15 +82,15 @@ export class Prover {
   }
 
   /** @param {Connection} connection @param {Outgoing} message @param {any} answer */
-  async #judge(connection, message, answer) {
+  async #handleAnswer(connection, message, answer) {
     if (answer?.seal) {
-      if (this.#holds(connection, message, answer.seal))
+      if (this.#verifySeal(connection, message, answer.seal))
         await this.#state.save({ ...this.#outbox.prove(message), [`healed/${message.to}`]: null })
       return
     }
-    if (answer?.error === 'folded') return // no proof, and no lie: the seal of the next message of its lane will do
+    if (answer?.error === 'folded') return // The entry was pruned. The seal of the lane's next message will cover it.
     const isGone = answer?.error === 'not_found' && !(answer.retryAfterMs > 0)
-    // Who puts us off again and again may never have had it. To send it once more harms nobody.
+    // A node that keeps deferring may never have had the message. Sending it again is safe.
     if (!isGone && !(answer?.error && message.asks > asksMax)) return
     await this.#state.save(this.#outbox.disprove(message))
     if (isGone) {
@@ -102,13 +106,13 @@ export class Prover {
   }
 
   /** @param {Connection} connection @param {Outgoing} message @param {any} seal */
-  #holds(connection, message, seal) {
+  #verifySeal(connection, message, seal) {
     try {
       if (!isSealOf(seal, message, connection.cluster)) throw new SignetError('untrue', 'it is of something else')
       checkSeal(seal, [...this.#nodeKeys, ...Object.values(this.#state.get('trust').nodes)])
       return true
     } catch (/** @type {any} */ cause) {
-      if (cause.code === 'not_authorized') return false // by another node of the cluster, maybe: no proof for us, and no lie
+      if (cause.code === 'not_authorized') return false // The signer may be another node of the cluster: not a proof, but not an error.
       throw new SignetError('untrue', `The node answers with an invalid seal (${cause.what ?? cause.message})`, {
         cause
       })

@@ -5,7 +5,7 @@ import { SignetError } from './errors.js'
 import { permalinkOf, wrong } from './values.js'
 
 const requestBytesMax = 16000
-/** For so long a query is repeated while the node is overloaded or the connection is lost. */
+/** How long a query is retried while the node is overloaded or the connection is lost. */
 const repeatMsMax = 20000
 
 /** @param {string} bot @param {string} name @param {string} text @param {string | undefined} actor */

@@ -5,19 +5,22 @@ import { dayMs, inTurn, isHexId } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
-/** Of people, and of lanes, in one request. */
+/** The maximum number of people, and of lanes, in one request. */
 const askedMax = 100
-/** So that a node cannot use up the steps of a device. */
+/** Caps the restore time that a node reports, so that it cannot exhaust a device's announcement counter (`step`). */
 const timeMsMax = 2 ** 48
 const announcementWaitMs = 5000
 
-/** With which keys people read (docs/protocol.md, 16.1). What was seen once counts, whatever a node says later. */
+/**
+ * Tracks people's encryption keys (docs/protocol.md, 16.1). A node cannot retract an announcement that this device has
+ * seen.
+ */
 export class Readers {
   static uses = /** @type {const} */ (['clock', 'directory', 'report', 'restore', 'self', 'state'])
 
   #parts
   #inTurn = inTurn()
-  /** Whether the cluster keeps reader records, and where our inbox ends: as of the last refresh. */
+  /** Whether the cluster stores key announcements, and where our inbox ends, as of the last refresh. */
   isOffered = false
   inboxEnd = 0
   /** How far the node has applied the log, and how far any device of ours has read. A node of 0.2.0 does not tell the latter. */
@@ -52,7 +55,7 @@ export class Readers {
     } = this.#parts.state.peek(`readers/${who}`) ?? {}
     const all = devices.filter((device) => (device !== paper || records[device]) && !this.isExpired(records[device]))
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
-    const wantsClear = all.length > 0 && all.every((device) => records[device]?.reads === 0)
+    const wantsPlaintext = all.length > 0 && all.every((device) => records[device]?.reads === 0)
     return {
       records,
       shown,
@@ -64,10 +67,10 @@ export class Readers {
       unable: all.filter((device) => !able.includes(device)),
       /** @type {string[]} */
       keys: able.map((device) => records[device].key),
-      isPrivate: !wantsClear && (wasPrivate || Boolean(equals) || (able.length > 0 && able.length === all.length)),
+      isPrivate: !wantsPlaintext && (wasPrivate || Boolean(equals) || (able.length > 0 && able.length === all.length)),
       readsNotes: able.some((device) => records[device].reads & readsNotes),
       readsCharters: able.some((device) => device !== paper && records[device].reads & readsCharters),
-      // A node may have kept a change from us.
+      // Entries expire because a node may have withheld a change.
       isFresh: version === versions && Math.abs(Date.now() - at) < dayMs
     }
   }
@@ -229,17 +232,17 @@ export class Readers {
     const { devices, versions: version } = directory.known(who)
     const before = state.get(`readers/${who}`) ?? { records: {} }
     /** @type {(import('./box.js').Reader & { device: string })[]} */
-    const came = person.records
+    const received = person.records
       .map((/** @type {string} */ raw) => readReader(unbase64(raw), cluster, who))
       .filter(Boolean)
     if (who === self.permalink) restore.keepOwnRecords(cluster, person.records)
     const newest = (/** @type {string} */ device) =>
-      came.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ??
+      received.find((each) => each.device === device && each.step > (before.records[device]?.step ?? 0)) ??
       before.records[device]
     const known = {
       ...before,
       records: Object.fromEntries(devices.map((device) => [device, newest(device)])),
-      shown: Object.fromEntries(came.map(({ device, step }) => [device, step])),
+      shown: Object.fromEntries(received.map(({ device, step }) => [device, step])),
       isBot: person.bot === true,
       isAbsent: undefined,
       version,

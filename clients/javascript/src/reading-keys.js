@@ -6,12 +6,12 @@ import { dayMs, inTurn, isSameJson } from './values.js'
 /** @typedef {ReturnType<typeof readingPair>} ReadingPair */
 
 const deletedMax = 64
-const lifeMs = 30 * dayMs
-/** For what was sealed to a key before its sender heard of the next one. */
+const lifetimeMs = 30 * dayMs
+/** How long a replaced key is kept, for messages whose senders had not yet seen the next key. */
 export const graceMs = 7 * dayMs
 
 /**
- * The secret keys with which this device reads. What is durable: `reading`, the newest last: [{secret, made, step, ended, since}].
+ * The secret encryption keys of this device. Durable: `reading`, the newest last: [{secret, made, step, ended, since}].
  * `since` is when the key was first seen in its present state, in use or ended, by both clocks.
  */
 export class ReadingKeys {
@@ -42,13 +42,13 @@ export class ReadingKeys {
     return this.#parts.state.get('deletedKeys') ?? []
   }
 
-  /** What this app can read. */
+  /** The capability flags that this device announces. */
   get reads() {
     const { privacy, messenger } = this.#parts.options
     return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes | readsCharters : 0)
   }
 
-  /** Those that a new device may have: never one that somebody still seals to. */
+  /** The retired keys, which may be given to a new device. It never includes a key that senders still encrypt to. */
   get ended() {
     const all = this.#all
     return this.pairs.filter((_, i) => all[i].ended && !all[i].isOnPaper)
@@ -64,7 +64,10 @@ export class ReadingKeys {
     })
   }
 
-  /** Makes the node show a key that we have and that is young. @param {import('./connection.js').Connection} connection */
+  /**
+   * Ensures that the node announces a recent key whose secret this device has.
+   * @param {import('./connection.js').Connection} connection
+   */
   announce(connection, { isRenewed = false } = {}) {
     return this.#inTurn(async () => {
       const { state, readers, self, clock } = this.#parts
@@ -72,28 +75,29 @@ export class ReadingKeys {
       readers.distrust(self.permalink)
       await readers.refresh(connection, [self.permalink])
       const {
-        records: { [self.key]: standing },
+        records: { [self.key]: announced },
         shown
       } = readers.of(self.permalink)
-      if (!readers.isOffered || (this.reads === 0 && !standing)) return
+      if (!readers.isOffered || (this.reads === 0 && !announced)) return
       let newest = this.#all.at(-1)
       // A record that this store does not know was made after its backup.
       const isOurs =
-        newest?.step > (standing?.step ?? 0) ||
-        (newest && standing?.key === hex(this.pairs[this.pairs.length - 1].publicKey))
-      const isOld = Date.now() - newest?.made > lifeMs || (clock.times?.cluster ?? 0) - newest?.since?.cluster > lifeMs
+        newest?.step > (announced?.step ?? 0) ||
+        (newest && announced?.key === hex(this.pairs[this.pairs.length - 1].publicKey))
+      const isOld =
+        Date.now() - newest?.made > lifetimeMs || (clock.times?.cluster ?? 0) - newest?.since?.cluster > lifetimeMs
       if (isRenewed || !isOurs || newest.ended || newest.reads !== this.reads || isOld) {
         newest = {
           secret: hex(readingPair().secret),
           made: Date.now(),
           reads: this.reads,
-          step: Math.max(standing?.step ?? 0, newest?.step ?? 0) + 1
+          step: Math.max(announced?.step ?? 0, newest?.step ?? 0) + 1
         }
         await state.save({ reading: [...this.#all, newest] })
         this.#load()
       }
       // Senders may remember an announcement that both this store and the cluster have lost.
-      const step = Math.max(standing?.step ?? 0, readers.stepMin)
+      const step = Math.max(announced?.step ?? 0, readers.stepMin)
       if (newest.step < step) {
         newest = { ...newest, step }
         await state.save({ reading: [...this.#all.slice(0, -1), newest] })
@@ -110,7 +114,8 @@ export class ReadingKeys {
   }
 
   /**
-   * All that was in the inbox at this time has been read. The secret of a recovery key opens future messages too, so it goes at once.
+   * Deletes expired keys once the inbox has been read up to `time`. The secret of a recovery key also decrypts future
+   * messages, so it has no grace period.
    * @param {import('./clock.js').Times | undefined} time
    */
   forget(time) {

@@ -8,18 +8,20 @@ import { Message, factsOf, fromStored, toStored } from './message.js'
 import { attempt, isGroupId, readLine, textOf, wrong } from './values.js'
 
 const handlerRetryMs = [500, 60000]
-/** A message fails for these now, and maybe not on the next connection. */
+/** Errors that may not recur on the next connection. */
 export const temporary = ['rate_limited', 'overloaded', 'unreachable', 'store_failed']
 const keyRequestedAdvice =
   'The client has asked for the key, and delivers the message if it gets it. If the message stays in me.missing, ask the author to send it again.'
 
 /** The body of a message in which a room forwards a post. @param {import('./message.js').Facts} facts */
 export function postIn({ toMany, type, bytes }) {
-  const said = toMany && type === 'Said' && attempt(() => JSON.parse(textOf(bytes)))
-  return isGroupId(said?.room) ? said : undefined
+  const post = toMany && type === 'Said' && attempt(() => JSON.parse(textOf(bytes)))
+  return isGroupId(post?.room) ? post : undefined
 }
 
-/** Takes checked entries of the inbox to the application: opens them, keeps notes from it, and tries its handler until that is done. */
+/**
+ * Delivers verified inbox entries to the application: decrypts them, filters out notes, and retries a failed handler.
+ */
 export class Receiver {
   static uses = /** @type {const} */ ([
     'attachment',
@@ -55,7 +57,7 @@ export class Receiver {
     this.#parts = parts
   }
 
-  /** There is a listener now, or the client ends. */
+  /** Called when a listener is added or the client is closing. */
   wake() {
     this.#wake()
   }
@@ -94,7 +96,7 @@ export class Receiver {
     }
   }
 
-  /** The entry of a message that somebody passes on, if its author has signed it. @param {string} signed */
+  /** Parses a forwarded message and verifies its author's signature. @param {string} signed */
   async check(signed) {
     const raw = attempt(() => unbase64(signed))
     if (!raw) throw wrong('A signed message must be a base64url string')
@@ -147,9 +149,9 @@ export class Receiver {
   /** @param {import('./message.js').Facts} facts of an opened message @param {import('./cutoff.js').Standing} standing */
   async #dispatch(facts, standing) {
     const { messenger, keyRequests, posts } = this.#parts
-    const said = postIn(facts)
+    const post = postIn(facts)
     const note = facts.private && facts.type === noteType ? readLine(facts.bytes) : undefined
-    if (said) await posts?.take(said, facts)
+    if (post) await posts?.take(post, facts)
     else if (note?.fields.what === 'locked') await keyRequests.answer(note.fields, note.bytes, facts)
     else if (note?.fields.what === 'unlock')
       await this.#takeUnlocked(await keyRequests.unlock(note.fields, note.bytes, facts))

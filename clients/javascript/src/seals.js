@@ -19,32 +19,32 @@ function isAccepted(accepted, leaf) {
   const count = accepted.length >= 2 ? at.getUint16(0) : -1
   if (accepted.length !== 2 + 4 * count) refuse('malformed', 'A seal does not say which messages were accepted')
   return Array.from({ length: count }, (_, i) => [at.getUint16(2 + 4 * i), at.getUint16(4 + 4 * i)]).some(
-    ([first, many]) => leaf >= first && leaf < first + many
+    ([first, length]) => leaf >= first && leaf < first + length
   )
 }
 
 /**
- * The root that leaf `at` of `size` gives with the hashes beside its way.
+ * Computes the Merkle root from leaf `at` of `size` leaves and its inclusion path.
  * @param {number} at @param {number} size @param {Uint8Array} leaf @param {Uint8Array[]} path
  */
 function logRoot(at, size, leaf, path) {
   const rest = [...path]
   const take = () => rest.shift() ?? refuse('malformed', 'A path of a seal is too short')
   /** @type {(lo: number, hi: number) => Uint8Array} */
-  const climb = (lo, hi) => {
+  const subtreeRoot = (lo, hi) => {
     if (hi - lo === 1) return leaf
     let k = 1
     while (k * 2 < hi - lo) k *= 2
     return at < lo + k
-      ? hash('log-node', climb(lo, lo + k), take())
-      : ((inner) => hash('log-node', take(), inner))(climb(lo + k, hi))
+      ? hash('log-node', subtreeRoot(lo, lo + k), take())
+      : ((inner) => hash('log-node', take(), inner))(subtreeRoot(lo + k, hi))
   }
-  const root = climb(0, size)
+  const root = subtreeRoot(0, size)
   return rest.length === 0 ? root : refuse('malformed', 'A path of a seal is too long')
 }
 
 /**
- * Throws unless one of these keys, of nodes or for sealing, stands behind the tree head.
+ * Throws unless the tree head is signed by a trusted key, or by a sealing key that a trusted node key has certified.
  * @param {any} fields @param {string[]} trusted
  */
 function checkHead({ head, sealing_key: claim }, trusted) {
@@ -101,7 +101,7 @@ export const isSealOf = (
 export const makeSealRequest = (/** @type {import('signet-client').Place} */ { link, index }) =>
   utf8.encode(JSON.stringify({ index, message: link }))
 
-/** What comes on the topic `seal`: {seal} or {error, retryAfterMs}. @param {Uint8Array} payload */
+/** Parses a payload of the topic `seal` into {seal} or {error, retryAfterMs}. @param {Uint8Array} payload */
 export function readSealAnswer(payload) {
   try {
     const answer = JSON.parse(text.decode(payload))

@@ -12,7 +12,7 @@ const marksKept = 16
 const fingerprintOf = (/** @type {string} */ link) => link.slice(0, 16)
 
 /**
- * Adds a mark to those of dropped links, and removes the ones that it covers. Each restore can leave one more, for a while.
+ * Adds a high-water mark for dropped links, and removes the marks that it covers. Each restore can temporarily add one.
  * @param {{ n: number, time: number }[]} marks @param {{ n: number, time: number }} fields
  */
 function withMark(marks, { n, time }) {
@@ -74,7 +74,7 @@ export class Seen {
   add(lane, { n, link, timeMs }) {
     const summary = this.#summary(lane)
     const rowAt = (/** @type {number} */ count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
-    // Where numbers begin again, so does a row: the mark of a row must not cover messages that were never handled.
+    // A new row starts when numbers restart, because a row's mark must not cover messages that were never handled.
     const newest = this.#state.get(rowAt(summary.count))
     const beginsAgain = n <= newest?.n
     const count = beginsAgain ? Math.ceil(summary.count / rowLinks) * rowLinks : summary.count

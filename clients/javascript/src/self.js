@@ -17,13 +17,13 @@ const versionBytesMax = 8192
 const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
 
 /**
- * Our identity, and its next versions. What is durable, under `identity`:
+ * Holds this identity and publishes its new versions. Durable, under `identity`:
  *
  *   seeds        of this device; then, unless devices are equal, of those that it has invited
  *   update       the seed of the update key, if this device has it
  *   mayBeEqual   this release has made the identity
  *   entry        the seed of an invitation or a recovery key, which logs in until this device's own key is published; then `spent` is removed
- *   joined       of a later device: {as: the key that it came by, handed: position up to which history is handed over, old: end of the inbox then,
+ *   joined       of a later device: {as: the key that it joined with, handed: position up to which history is handed over, old: end of the inbox then,
  *                read: how far other devices had read, entered: end of the inbox when its own key was published, expectsHistory,
  *                expires: of its invitation, until that has been used}
  */
@@ -63,15 +63,15 @@ export class Self {
       options: { identity, recoveryKey, profile, create = true }
     } = this.#parts
     const given = recoveryKey ? this.#recover(recoveryKey) : identity && this.#accept(identity)
-    const standing = state.get('identity')
-    if (!standing && !given && !create) throw missingStore()
-    // The first code has never let it in.
+    const existing = state.get('identity')
+    if (!existing && !given && !create) throw missingStore()
+    // The earlier invitation or recovery key never completed a login, so a different one may replace it.
     const isAnotherTry =
       given &&
-      (standing?.entry
-        ? standing.entry !== given.identity.entry
-        : standing?.joined?.expires && standing.joined.as !== given.identity.joined.as)
-    if (!standing || isAnotherTry) await state.save(given || this.#create(profile ?? ''))
+      (existing?.entry
+        ? existing.entry !== given.identity.entry
+        : existing?.joined?.expires && existing.joined.as !== given.identity.joined.as)
+    if (!existing || isAnotherTry) await state.save(given || this.#create(profile ?? ''))
     this.stored = state.get('identity')
     this.permalink = this.stored.permalink
     this.pair = pairOf(this.stored.seeds[0])
@@ -80,13 +80,13 @@ export class Self {
       throw wrong(
         `The store holds ${this.permalink}, the ${recoveryKey ? 'recovery key' : 'invitation'} is for another identity`
       )
-    if (standing && !isAnotherTry && recoveryKey) {
+    if (existing && !isAnotherTry && recoveryKey) {
       // A store from a backup lacks later keys. A recovery key with history opens what was sent to them.
       const [key] = given.reading
       const known = state.get('reading') ?? []
       if (!known.some((/** @type {any} */ { secret }) => secret === key.secret)) state.set({ reading: [key, ...known] })
     }
-    // Only a change counts: else each start would undo what was set meanwhile.
+    // The option applies only when it changes. Otherwise each start would overwrite a profile that was set since.
     if (profile !== undefined && base64(join(profile)) !== state.get('profile/given')) {
       if (state.get('profile/given') !== undefined || this.isFirstDevice) this.wishProfile(profile)
       state.set({ 'profile/given': base64(join(profile)) })
@@ -205,7 +205,10 @@ export class Self {
     throw connection.drop(new SignetError('login_refused', 'The invitation has expired', { reason: 'expired', advice }))
   }
 
-  /** Logged in with the key of an invitation or a paper: publishes this device's own. @param {Connection} connection */
+  /**
+   * Publishes this device's own key, while logged in with an invitation or a recovery key.
+   * @param {Connection} connection
+   */
   async enter(connection) {
     const { state, readers, account, directory } = this.#parts
     const { entry, lockKey, joined, spent } = this.stored
@@ -235,7 +238,7 @@ export class Self {
     await this.keep({ entry: undefined, lockKey: undefined, joined: { ...since, ...joined, expires: undefined } })
   }
 
-  /** What is left to publish, on each connection. @param {Connection} connection */
+  /** Publishes pending identity changes. Runs on each connection. @param {Connection} connection */
   async settle(connection) {
     const { spent, joined } = this.stored
     if (joined && joined.entered === undefined)
@@ -257,8 +260,8 @@ export class Self {
 
   get profile() {
     const { state } = this.#parts
-    const wished = state.get('profile/wished')
-    return wished === undefined ? (state.get('profile/known') ?? '') : textOf(unbase64(wished))
+    const pending = state.get('profile/wished')
+    return pending === undefined ? (state.get('profile/known') ?? '') : textOf(unbase64(pending))
   }
 
   /** @param {string | Uint8Array} profile */
@@ -272,29 +275,29 @@ export class Self {
   /** @param {Connection} connection */
   async publishProfile(connection) {
     const { state } = this.#parts
-    const wished = state.get('profile/wished')
+    const pending = state.get('profile/wished')
     if (
-      wished === undefined &&
+      pending === undefined &&
       state.get('profile/known') !== undefined &&
       this.identity.versions <= (state.get('profile/of') ?? 1)
     )
       return
     try {
       const { profile } = await this.newest(connection)
-      if (wished !== undefined && wished !== base64(profile))
-        await this.change(connection, { profile: unbase64(wished) })
+      if (pending !== undefined && pending !== base64(profile))
+        await this.change(connection, { profile: unbase64(pending) })
     } finally {
-      if (!connection.isOver && state.get('profile/wished') === wished) state.set({ 'profile/wished': null })
+      if (!connection.isOver && state.get('profile/wished') === pending) state.set({ 'profile/wished': null })
     }
   }
 
   /** @param {Connection} connection */
   async newest(connection) {
-    return this.#note(await this.#parts.directory.fetch(connection, unhex(this.permalink)))
+    return this.#cacheProfile(await this.#parts.directory.fetch(connection, unhex(this.permalink)))
   }
 
   /** @param {any[]} versions @returns {{ devices: string[] } & Record<string, any>} */
-  #note(versions) {
+  #cacheProfile(versions) {
     this.#parts.state.set({ 'profile/known': textOf(versions.at(-1).profile), 'profile/of': versions.length })
     return versions.at(-1)
   }
@@ -307,7 +310,7 @@ export class Self {
   change(connection, { add, remove, also, links = [], ...fields }) {
     return this.#inTurn(async () => {
       const versions = await this.#parts.directory.fetch(connection, unhex(this.permalink))
-      const previous = this.#note(versions)
+      const previous = this.#cacheProfile(versions)
       const { seeds, update, spent } = this.stored
       // The key of an invitation signs the version that adds it, and the one with which a device enters.
       if (also && versions.filter((/** @type {any} */ { signers }) => signers.includes(spent)).length > 1)
@@ -328,7 +331,7 @@ export class Self {
         throw new SignetError('not_authorized', 'Only the first device of this identity can change it')
       }
       if (fields.recovery && previous.paper && !pairs.has(previous.paper)) throw hasRecoveryKeyError()
-      // Durable first: an identity with a key that nobody has could never change again.
+      // Store the key first: an identity with a key that nobody has could never change again.
       if (add && !equals) await this.keep({ seeds: [...seeds, hex(add.seed)] })
       const updateKey = pairOf(update)
       const leaving = equals && remove === this.key
@@ -345,7 +348,7 @@ export class Self {
       const bytes = make(
         remove ? await this.#parts.removals.describe(connection, remove, { links, bytesMax }) : undefined
       )
-      const newest = this.#note(await this.#parts.directory.publish(connection, unhex(this.permalink), bytes))
+      const newest = this.#cacheProfile(await this.#parts.directory.publish(connection, unhex(this.permalink), bytes))
       if (remove === this.key) return newest // the store is being closed
       if (add || remove) this.#parts.ownDevices.tellOthers()
       this.#parts.state.shred({ published: base64(bytes) })
@@ -355,7 +358,8 @@ export class Self {
   }
 
   /**
-   * A node can show a version that it keeps to itself. So each one that we attach to is asked for our newest, and told of it.
+   * A node can report a version as published without replicating it. So each connection checks for our newest version,
+   * and publishes it again if it is missing.
    * @param {Connection} connection
    */
   async #publishAgain(connection) {

@@ -14,13 +14,18 @@ import { mayBeUnawaited, merged } from './values.js'
 
 const publishHeaderBytes = 32
 const erasuresAskedMax = 100
-/** A batch is as large as the link carries in this time, going by the last one: so little is sent in vain when it breaks. */
+/**
+ * A batch is sized to take this long at the previous batch's throughput, so little is wasted if the connection breaks.
+ */
 const batchMs = 2000
 const batchBytesMin = 8192
-/** Somebody who has joined at another node a moment ago may not be here yet, or not with a key. */
-const secondLookMs = 500
+/** An identity that has just registered at another node, or its key, may not have reached this node yet. */
+const recheckMs = 500
 
-/** Takes messages from the application to their outcome: asks who can read them, and publishes what the outbox makes of them. */
+/**
+ * Sends messages and tracks their outcomes: looks up the recipients' keys, and publishes the batches that the outbox
+ * builds.
+ */
 export class Sender {
   static uses = /** @type {const} */ ([
     'attachment',
@@ -53,14 +58,14 @@ export class Sender {
   /** @type {any} */
   #receipt = null
   #isSending = false
-  #isWanted = false // again, while it was sending
+  #needsFlush = false // flush() was called during a flush
   #whenIdle = new Set()
   #batchBytes = batchBytesMin
   /** @type {ReturnType<typeof setTimeout> | undefined} */
-  #wake
+  #wakeTimer
   #waiters = new Map() // id of a message → {resolve, reject} of its send()
-  #met = new Set() // lanes that were compared with the node's, on this connection
-  #askedAt = -Infinity // when the node was last asked who can read
+  #syncedLanes = new Set() // lanes that were compared with the node's, on this connection
+  #askedAt = -Infinity // when the node was last asked for encryption keys
   prover
 
   /** @param {import('./parts.js').Parts<typeof Sender.uses>} parts */
@@ -99,7 +104,7 @@ export class Sender {
   }
 
   /**
-   * It is stored together with all else that is set before the next `await`. Nobody has to wait for the outcome.
+   * The message is stored atomically with all other changes before the next `await`. Awaiting the outcome is optional.
    * @param {import('./message.js').Draft} draft @param {boolean} [isOfEarlierRun] @returns {Promise<any>}
    */
   send(draft, isOfEarlierRun) {
@@ -116,13 +121,16 @@ export class Sender {
     return outcome
   }
 
-  /** @param {string} id of a message that has never left @param {SignetError} error */
+  /** @param {string} id of a message that has never been sent @param {SignetError} error */
   cancel(id, error) {
     this.#refuse(this.#outbox.find(id), error)
     this.flush()
   }
 
-  /** For the client of `to`, never in the clear. @param {string} to @param {object} fields @param {Uint8Array} [bytes] @param {object} [more] */
+  /**
+   * Sends a control message to the client of `to`. It is always encrypted.
+   * @param {string} to @param {object} fields @param {Uint8Array} [bytes] @param {object} [more]
+   */
   note(to, fields, bytes, more) {
     return this.send({
       ...draftOf(to, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType, privacy: 'required' }),
@@ -142,9 +150,9 @@ export class Sender {
     if (group || privacy === 'off') return Boolean(group)
     const isStranger = readers.of(to).versions === 0
     await readers.refresh(connection, [to])
-    const lookAgain = () => attachment.pause(secondLookMs).then(() => readers.refresh(connection, [to]))
-    if (isStranger && !readers.of(to).isPrivate) await lookAgain()
-    while (this.#waitsForKey({ to, privacy })) await lookAgain()
+    const recheck = () => attachment.pause(recheckMs).then(() => readers.refresh(connection, [to]))
+    if (isStranger && !readers.of(to).isPrivate) await recheck()
+    while (this.#waitsForKey({ to, privacy })) await recheck()
     return Boolean(this.#parts.encryption.choose({ to, tag, privacy }).sealed)
   }
 
@@ -175,7 +183,7 @@ export class Sender {
 
   /** On a new connection. */
   begin() {
-    this.#met.clear()
+    this.#syncedLanes.clear()
     this.#outbox.doubtKeys()
     this.#outbox.forgetErasures()
     this.#batchBytes = batchBytesMin
@@ -184,13 +192,13 @@ export class Sender {
 
   /** @param {SignetError} error */
   end(error) {
-    clearTimeout(this.#wake)
+    clearTimeout(this.#wakeTimer)
     this.prover.halt()
     for (const { reject } of this.#waiters.values()) reject(error)
     this.#waiters.clear()
   }
 
-  /** The next batch, after asking who can read it. @param {Connection} connection */
+  /** Returns the next batch, after looking up its recipients' keys. @param {Connection} connection */
   async #next(connection) {
     for (;;) {
       const undecided = this.#outbox.undecided(Date.now())
@@ -220,15 +228,15 @@ export class Sender {
     /** @type {(some: Outgoing[], field: string) => string[]} */
     const unique = (some, field) => [...new Set(some.map((each) => each[field]).filter(Boolean))]
     const outdated = messages.filter((each) => hasOldKeys(each, Date.now()))
-    const mayHaveLeft = outdated.filter(({ isOpen }) => !isOpen)
+    const possiblySent = outdated.filter(({ isOpen }) => !isOpen)
     await groupPosts?.refresh(connection, unique(outdated, 'group'))
     if (connection.isOver) throw await connection.ended // The inbox may not have been read to its end.
     const people = unique(
       messages.filter(({ privacy, group }) => privacy !== 'off' && !group),
       'to'
     )
-    const unmet = messages.filter(({ to }) => !this.#met.has(to))
-    const lanes = unique([...unmet, ...mayHaveLeft], 'to')
+    const unsynced = messages.filter(({ to }) => !this.#syncedLanes.has(to))
+    const lanes = unique([...unsynced, ...possiblySent], 'to')
     const strangers = new Set(people.filter((who) => readers.of(who).versions === 0))
     const mustAsk =
       lanes.length > 0 ||
@@ -236,16 +244,16 @@ export class Sender {
       (!readers.isOffered && messages.some(({ version }) => version))
     if (mustAsk) this.#askedAt = performance.now()
     const tails = mustAsk ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
-    for (const to of unique(unmet, 'to')) this.#meet(to, tails.get(to))
-    for (const to of unique(mayHaveLeft, 'to')) {
+    for (const to of unique(unsynced, 'to')) this.#syncLane(to, tails.get(to))
+    for (const to of unique(possiblySent, 'to')) {
       const accepted = tails.has(to) ? this.#outbox.findAccepted(to, tails.get(to), connection.cluster) : new Map()
-      for (const message of mayHaveLeft.filter((each) => each.to === to)) this.#renewKey(message, accepted)
+      for (const message of possiblySent.filter((each) => each.to === to)) this.#renewKey(message, accepted)
     }
-    for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#met.has(to))) {
+    for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#syncedLanes.has(to))) {
       const theirs = strangers.has(message.to) && readers.of(message.to)
       if (readers.isOffered && theirs && !theirs.isPrivate && !theirs.isBot && !message.isSecondTry)
-        Object.assign(message, { isSecondTry: true, notBefore: Date.now() + secondLookMs })
-      else if (this.#waitsForKey(message)) message.notBefore = Date.now() + secondLookMs
+        Object.assign(message, { isSecondTry: true, notBefore: Date.now() + recheckMs })
+      else if (this.#waitsForKey(message)) message.notBefore = Date.now() + recheckMs
       else this.#chooseKey(message, !message.group || outdated.includes(message))
     }
   }
@@ -263,7 +271,10 @@ export class Sender {
     return isBot && isFresh && keys.length === 0 && performance.now() - this.#askedAt < keysMsMax
   }
 
-  /** For a message that has never left. A post has its key already. @param {Outgoing} message @param {boolean} needsKey */
+  /**
+   * Chooses the key of a message that has never been sent. A post already has one.
+   * @param {Outgoing} message @param {boolean} needsKey
+   */
   #chooseKey(message, needsKey) {
     const { encryption, readers, state } = this.#parts
     try {
@@ -280,7 +291,8 @@ export class Sender {
   }
 
   /**
-   * For a message that may have left. `accepted`: those of its lane that the cluster has, with their keys.
+   * Renews the key of a message that may have been sent. `accepted`: the messages of its lane that the cluster has,
+   * with their keys.
    * @param {Outgoing} message @param {Map<Outgoing, import('./encryption.js').StoredKey>} accepted
    */
   #renewKey(message, accepted) {
@@ -301,15 +313,18 @@ export class Sender {
 
   /** The notes with a new group key are behind the post in the outbox, and should arrive before it. */
   #waitForGroupKey(/** @type {Outgoing} */ message, /** @type {import('./encryption.js').Choice} */ { sealed }) {
-    if (message.group && sealed && sealed !== message.sealed) message.notBefore = Date.now() + secondLookMs
+    if (message.group && sealed && sealed !== message.sealed) message.notBefore = Date.now() + recheckMs
   }
 
-  /** A store that was restored from a backup goes on where the cluster stands. @param {string} to @param {{ n: number, link: string }} [tail] */
-  #meet(to, tail) {
+  /**
+   * Aligns a lane with the cluster, so that a store restored from a backup resumes at the cluster's position.
+   * @param {string} to @param {{ n: number, link: string }} [tail]
+   */
+  #syncLane(to, tail) {
     const { state, uploads, groupPosts } = this.#parts
     const floor = state.get(`healed/${to}`)
     const found = tail ? this.#outbox.meet(to, tail, floor) : {}
-    if (found) this.#met.add(to)
+    if (found) this.#syncedLanes.add(to)
     if (found && tail) this.#parts.restore.checkLane(to, tail)
     if (!tail || found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
@@ -337,18 +352,18 @@ export class Sender {
     state.afterWrite(finish)
   }
 
-  /** Sends what waits, a batch at a time. */
+  /** Sends the queued messages, one batch at a time. */
   async flush() {
     const { restore } = this.#parts
     const connection = this.#parts.attachment.connection
-    this.#isWanted = this.#isSending
+    this.#needsFlush = this.#isSending
     if (this.#isSending || !connection) return
     this.#isSending = true
-    clearTimeout(this.#wake)
+    clearTimeout(this.#wakeTimer)
     const began = Date.now()
     try {
       for (let batch; (batch = await this.#next(connection)); ) {
-        await this.#parts.state.save({}) // what the batch follows from is durable before it leaves
+        await this.#parts.state.save({}) // The state behind the batch must be durable before it is sent.
         const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
         const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(
           batch,
@@ -390,12 +405,16 @@ export class Sender {
     for (const resolve of this.#whenIdle) resolve()
     this.#whenIdle.clear()
     const wakeAt = this.#outbox.wakeAt(began)
-    if (wakeAt && !this.#parts.closed) this.#wake = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
-    if (this.#isWanted || connection !== this.#parts.attachment.connection) this.flush()
+    if (wakeAt && !this.#parts.closed)
+      this.#wakeTimer = setTimeout(() => this.flush(), Math.max(0, wakeAt - Date.now()))
+    if (this.#needsFlush || connection !== this.#parts.attachment.connection) this.flush()
     this.prover.ask(this.#parts.attachment.connection)
   }
 
-  /** These lanes go on where they end at the node. @param {Connection} connection @param {string[]} lanes */
+  /**
+   * Resumes these lanes from the last message that the node has.
+   * @param {Connection} connection @param {string[]} lanes
+   */
   async #resume(connection, lanes) {
     const tails = await this.#parts.readers.refresh(connection, [], lanes)
     for (const [to, tail] of tails) {
@@ -408,18 +427,18 @@ export class Sender {
   }
 
   /**
-   * Publishes a batch. Resolves with its receipt, or with what stands for it where the node gives none.
+   * Publishes a batch. Resolves with its receipt, or with a synthetic one if the node sends none.
    * @param {Connection} connection @param {any} batch
    */
   async #publish(connection, batch) {
-    const without = (/** @type {string} */ problem) => ({ problem, outcomes: [], retryAfterMs: 0, quota: '' })
-    if (batch.bytes.length + publishHeaderBytes > connection.packetBytesMax) return without('too_large')
+    const emptyReceipt = (/** @type {string} */ problem) => ({ problem, outcomes: [], retryAfterMs: 0, quota: '' })
+    if (batch.bytes.length + publishHeaderBytes > connection.packetBytesMax) return emptyReceipt('too_large')
     this.#sent = batch
     this.#receipt = null
     const began = performance.now()
     const { reason } = await connection.publish('outbox', batch.bytes)
     this.#batchBytes = Math.max(batchBytesMin, batch.bytes.length * Math.min(batchMs / (performance.now() - began), 16))
-    return this.#receipt ?? without(reason.startsWith('quota ') ? 'rate_limited' : reason || 'unknown_outcome')
+    return this.#receipt ?? emptyReceipt(reason.startsWith('quota ') ? 'rate_limited' : reason || 'unknown_outcome')
   }
 
   /** @param {Uint8Array} payload */
@@ -453,7 +472,7 @@ export class Sender {
     return () => {
       const waiter = this.#waiters.get(id)
       this.#waiters.delete(id)
-      if (error) this.#met.delete(to)
+      if (error) this.#syncedLanes.delete(to)
       if (error && isQuiet) this.#parts.ownCopies?.noteRefusal(message, error)
       error ? waiter?.reject(error) : waiter?.resolve(facts)
       report?.()

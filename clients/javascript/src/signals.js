@@ -1,4 +1,4 @@
-// docs/protocol.md, section 17.2: what goes to who is there now, and is never stored.
+// docs/protocol.md, section 17.2: ephemeral messages, which reach only connected devices and are never stored.
 import { keyForDevices, makeBox, openBox, placeBytes } from './box.js'
 import { base64, join, number, unbase64, unhex, verifies } from './crypto.js'
 import { isTooLong } from './envelope.js'
@@ -23,7 +23,10 @@ export class Signals {
     this.#parts = parts
   }
 
-  /** Without a connection, and to who cannot read it, it is dropped. @param {string[]} people @param {string} type @param {string} text */
+  /**
+   * The signal is dropped if there is no connection. Recipients without an encryption key are skipped.
+   * @param {string[]} people @param {string} type @param {string} text
+   */
   async send(people, type, text) {
     if (typeof type !== 'string' || typeof text !== 'string' || isTooLong(type) || join(text).length > textBytesMax) {
       throw wrong(`A signal has a type of at most 128 bytes, and a text of at most ${textBytesMax}`)
@@ -55,7 +58,10 @@ export class Signals {
     )
   }
 
-  /** What does not hold is dropped like one that was lost. @param {{ from: string, device: string, payload: string }} signal */
+  /**
+   * An invalid signal is dropped as if it had been lost.
+   * @param {{ from: string, device: string, payload: string }} signal
+   */
   take(signal) {
     if (this.#waiting >= waitingMax) return
     ++this.#waiting

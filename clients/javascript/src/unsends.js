@@ -54,7 +54,10 @@ export class Unsends {
     this.#parts = parts
   }
 
-  /** After a restart it continues, so that the devices delete their copies if the nodes have. @param {Place & { from?: string }} message */
+  /**
+   * An erasure resumes after a restart, so that the devices delete their copies if the nodes have deleted theirs.
+   * @param {Place & { from?: string }} message
+   */
   erase(message) {
     return this.#whileErasing(message, () =>
       withConnection(this.#parts.attachment, () => this.#eraseAllCopies(message))

@@ -1,4 +1,4 @@
-// Small things that many files need.
+// Shared utilities.
 import { SignetError } from './errors.js'
 
 export const dayMs = 86400000
@@ -28,7 +28,7 @@ export const merged = (/** @type {any} */ base, /** @type {any} */ more) => ({ .
 
 export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
 export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)
-/** Of a key or a link in hex: long enough that nobody can make another one that begins alike. */
+/** A prefix of a hex key or link, long enough that nobody can forge another with the same prefix. */
 export const fingerprintOf = (/** @type {string} */ id) => id.slice(0, 32)
 /** A number as a store key that sorts like the number. */
 export const sortable = (/** @type {number} */ count) => String(count).padStart(15, '0')
@@ -48,7 +48,7 @@ export function permalinkOf(value) {
   return value
 }
 
-/** What it returns, or undefined if it throws. @type {<T>(work: () => T) => T | undefined} */
+/** Returns the result of `work`, or undefined if it throws. @type {<T>(work: () => T) => T | undefined} */
 export function attempt(work) {
   try {
     return work()
@@ -61,22 +61,28 @@ export function attempt(work) {
 export const inParts = (all, size) =>
   Array.from({ length: Math.ceil(all.length / size) }, (_, i) => all.slice(i * size, (i + 1) * size))
 
-/** A JSON object, a line feed and bytes. No fields: it is none. @type {(payload: Uint8Array) => { fields: any, bytes: Uint8Array }} */
+/**
+ * Parses a JSON object followed by a line feed and bytes. `fields` is empty if the JSON is invalid.
+ * @type {(payload: Uint8Array) => { fields: any, bytes: Uint8Array }}
+ */
 export function readLine(payload) {
   const end = payload.includes(10) ? payload.indexOf(10) : payload.length
   return { fields: attempt(() => JSON.parse(textOf(payload.subarray(0, end)))) ?? {}, bytes: payload.subarray(end + 1) }
 }
 
-/** Runs what it is given one after the other. @type {() => <T>(work: () => Promise<T>) => Promise<T>} */
+/**
+ * Returns a function that runs asynchronous tasks one at a time, in order.
+ * @type {() => <T>(work: () => Promise<T>) => Promise<T>}
+ */
 export function inTurn() {
   let last = Promise.resolve()
   return (work) => {
-    const mine = last.then(work)
-    last = mine.then(
+    const result = last.then(work)
+    last = result.then(
       () => {},
       () => {}
     )
-    return mine
+    return result
   }
 }
 

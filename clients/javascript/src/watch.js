@@ -1,20 +1,26 @@
-/** Without a byte while an answer is due. With the pause before a ping, a dead network is noticed within 30 s. */
+/**
+ * The longest silence while a response is due. Including the delay before a ping, a dead network is detected within 30
+ * s.
+ */
 export const silenceMsMax = 20000
 const pingAfterMs = 8000
-/** However alive it looks. The largest packet takes a quarter of this at 2 kB/s. */
+/** The response timeout even if bytes keep arriving. The largest packet takes a quarter of this at 2 kB/s. */
 const answerMsMax = 600000
-/** The node wants to hear of us, also while a long packet comes. */
-const speakEveryMs = 30000
+/** The node expects keep-alive traffic, even while the client is receiving a long packet. */
+const keepAliveMs = 30000
 
-/** Says when a connection is dead. What counts is whether bytes arrive, not how long an answer takes. In the background an idle one has no timer. */
+/**
+ * Detects a dead connection by whether bytes arrive, rather than by response time. An idle connection in the background
+ * has no timer.
+ */
 export class Watch {
   #ports
-  #heardAt = performance.now()
-  #spokeAt = performance.now()
+  #receivedAt = performance.now()
+  #sentAt = performance.now()
   #answeredAt = 0
   /** Since when an answer, or anything after a ping, is awaited. @type {number | undefined} */
   #dueSince
-  #isAsking = false
+  #hasPendingRequests = false
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
   #hasEnded = false
@@ -25,38 +31,38 @@ export class Watch {
   }
 
   heard() {
-    this.#heardAt = performance.now()
-    if (!this.#isAsking) this.#dueSince = undefined
-    if (this.#heardAt - this.#spokeAt > speakEveryMs) this.#ports.ping()
+    this.#receivedAt = performance.now()
+    if (!this.#hasPendingRequests) this.#dueSince = undefined
+    if (this.#receivedAt - this.#sentAt > keepAliveMs) this.#ports.ping()
   }
 
   spoke() {
-    this.#spokeAt = performance.now()
+    this.#sentAt = performance.now()
   }
 
-  /** A request has left, or one was answered. @param {number} unanswered @param {boolean} isAnswer */
+  /** Called when a request is sent or answered. @param {number} unanswered @param {boolean} isAnswer */
   count(unanswered, isAnswer) {
-    if (isAnswer || !this.#isAsking) this.#answeredAt = performance.now()
-    this.#isAsking = unanswered > 0
-    this.#dueSince = this.#isAsking ? (this.#dueSince ?? performance.now()) : undefined
+    if (isAnswer || !this.#hasPendingRequests) this.#answeredAt = performance.now()
+    this.#hasPendingRequests = unanswered > 0
+    this.#dueSince = this.#hasPendingRequests ? (this.#dueSince ?? performance.now()) : undefined
     if (this.#timer === undefined) this.look()
   }
 
-  /** Also when the application has come to the front. */
+  /** Checks liveness and schedules the next check. Also called when the application comes to the foreground. */
   look() {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const now = performance.now()
     if (this.#hasEnded || (this.#dueSince === undefined && !this.#ports.isInFront())) return
-    if (this.#dueSince === undefined && now >= this.#heardAt + pingAfterMs) {
+    if (this.#dueSince === undefined && now >= this.#receivedAt + pingAfterMs) {
       this.#dueSince = now
       this.#ports.ping()
     }
     const at =
       this.#dueSince === undefined
-        ? this.#heardAt + pingAfterMs
-        : Math.max(this.#heardAt, this.#dueSince) + silenceMsMax
-    if (at <= now || (this.#isAsking && now > this.#answeredAt + answerMsMax)) return this.#ports.onDead()
+        ? this.#receivedAt + pingAfterMs
+        : Math.max(this.#receivedAt, this.#dueSince) + silenceMsMax
+    if (at <= now || (this.#hasPendingRequests && now > this.#answeredAt + answerMsMax)) return this.#ports.onDead()
     this.#timer = setTimeout(() => this.look(), Math.min(at - now, pingAfterMs))
   }
 

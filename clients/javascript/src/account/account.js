@@ -1,4 +1,4 @@
-// docs/protocol.md, section 20: what must outlive every device.
+// docs/protocol.md, section 20: account data that must survive the loss of every device.
 import { hash, hex, unhex } from '../crypto.js'
 import { cutoffOf, readCutoff } from '../cutoff.js'
 import { SignetError } from '../errors.js'
@@ -30,10 +30,10 @@ const readsMax = 4
 const revisionStepMax = 2 ** 20
 const revisionMax = 2 ** 32
 const retryMs = 250
-/** After a failure that lasts, such as a used-up quota. */
-const failedMs = 30000
+/** The retry delay after a persistent failure, such as an exhausted quota. */
+const failureRetryMs = 30000
 /** Changes are collected for this long, and for longer if the snapshot is large and saves are throttled. */
-const gatherMs = 200
+const debounceMs = 200
 const savedBytesPerMs = 20
 const smallBytes = 32768
 /** Saves are throttled only after so many bytes, so that an occasional change of a large snapshot is saved at once too. */
@@ -44,7 +44,7 @@ const snapshotBytesMax = 128 * 1024 * 1024
 const digestOf = (/** @type {object} */ contents) => hex(hash('account', JSON.stringify(contents)))
 
 /**
- * Keeps this store and the snapshot on the nodes alike. Both only grow by merging, so an older snapshot undoes nothing.
+ * Keeps this store and the snapshot on the nodes in sync. Both only grow by merging, so an older snapshot undoes nothing.
  *
  * Durable: `account`, the snapshot that was last read or written: {revision, root, digest, highest, isOutdated}; and `account/others`, its
  * sections that this client does not use itself and passes on.
@@ -96,12 +96,12 @@ export class Account {
     return Boolean(messenger) || this.known.revision > 0 || !objectKeys.isEmpty
   }
 
-  /** Saves soon. Without a connection, the next one does. */
+  /** Schedules a save. While offline, the save happens on the next connection. */
   changed() {
-    if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), gatherMs + this.#size / savedBytesPerMs)
+    if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), debounceMs + this.#size / savedBytesPerMs)
   }
 
-  /** Saves what `changed` has announced. */
+  /** Runs the save that `changed` has scheduled. */
   async flush() {
     await (this.#timer ? this.save() : this.#inTurn(async () => {}))
   }
@@ -120,7 +120,7 @@ export class Account {
   load(connection, pair) {
     this.#uploadedBytes = 0
     this.#size = 0
-    return this.#persist(connection, (mayRetry) => this.#read(connection, mayRetry, pair))
+    return this.#withRetries(connection, (mayRetry) => this.#read(connection, mayRetry, pair))
   }
 
   /**
@@ -130,9 +130,9 @@ export class Account {
   async save(connection = this.#parts.attachment.connection, without) {
     this.end()
     if (!connection) return
-    const saving = this.#persist(connection, (mayRetry) => this.#write(connection, mayRetry, without)).catch(
+    const saving = this.#withRetries(connection, (mayRetry) => this.#write(connection, mayRetry, without)).catch(
       (cause) => {
-        if (!connection.isOver && !this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), failedMs)
+        if (!connection.isOver && !this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), failureRetryMs)
         const what = `The account snapshot was not saved, so a recovery would miss recent changes (${cause.code})`
         throw new SignetError(cause.code, what, { cause })
       }
@@ -141,7 +141,7 @@ export class Account {
   }
 
   /** @param {Connection} connection @param {(mayRetry: boolean) => Promise<unknown>} work */
-  #persist(connection, work) {
+  #withRetries(connection, work) {
     return this.#inTurn(async () => {
       for (let tries = 1; ; ++tries) {
         try {
@@ -149,7 +149,7 @@ export class Account {
         } catch (/** @type {any} */ error) {
           if (error.code === 'wrong_format' && this.#parts.self.stored.lockKey)
             this.#report('is not available, because a node runs an earlier release')
-          if (error.code === 'wrong_format' && error.answer) this.#awaitLevel()
+          if (error.code === 'wrong_format' && error.answer) this.#awaitFeatureLevel()
           if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
           await this.#parts.attachment.pause(Math.random() * retryMs * tries)
@@ -159,8 +159,8 @@ export class Account {
   }
 
   /** This node is upgraded. The feature level rises when the last one is, and that ends no connection. */
-  #awaitLevel() {
-    this.#levelWaitMs = Math.min(2 * this.#levelWaitMs, failedMs)
+  #awaitFeatureLevel() {
+    this.#levelWaitMs = Math.min(2 * this.#levelWaitMs, failureRetryMs)
     if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), this.#levelWaitMs)
   }
 
@@ -181,12 +181,13 @@ export class Account {
     if (
       revision === this.known.revision &&
       root === this.known.root &&
-      (revision >= this.#floor() || this.known.isOutdated)
+      (revision >= this.#revisionFloor() || this.known.isOutdated)
     ) {
       this.#merge(state.get('account/others') ?? {})
       return revision
     }
-    if (revision < this.#floor() && mayRetry) throw new SignetError('behind', 'The account snapshot is outdated')
+    if (revision < this.#revisionFloor() && mayRetry)
+      throw new SignetError('behind', 'The account snapshot is outdated')
     const isNewDevice = this.known.highest === 0 && !state.get('isHandedOver')
     const bytes = root && (await this.#fetch(download, connection, mayRetry))
     if (root && !bytes) this.#report('cannot be downloaded; if this is a recovery, repeat it later with a new store')
@@ -203,15 +204,16 @@ export class Account {
         this.#report('is not encrypted to this device, so its object keys are not saved until another device connects')
       if (mustKeep) return undefined
     }
-    if (revision < this.#floor()) restore.snapshotIsOutdated((isAuthentic && snapshot.contents) || {})
+    if (revision < this.#revisionFloor()) restore.snapshotIsOutdated((isAuthentic && snapshot.contents) || {})
     else if (revision > 0 && !bytes) restore.snapshotIsOutdated()
-    if (revision < this.#floor()) this.#report(`is at revision ${revision}, but revision ${this.#floor()} was saved`)
+    if (revision < this.#revisionFloor())
+      this.#report(`is at revision ${revision}, but revision ${this.#revisionFloor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
     // A device may save once more while it is being removed. That matters only to a recovery, which has nothing else.
     else if (bytes && !isAuthentic && self.stored.lockKey) this.#report('is not signed by a device of this identity')
     const isMerged = isAuthentic && snapshot.contents && this.#merge(snapshot.contents)
     // An outdated snapshot is replaced even if this store adds nothing to it.
-    const digest = isMerged && revision >= this.#floor() ? digestOf(snapshot.contents) : undefined
+    const digest = isMerged && revision >= this.#revisionFloor() ? digestOf(snapshot.contents) : undefined
     await this.#remember(revision, root, digest, isMerged ? revision : 0)
     return revision
   }
@@ -238,7 +240,7 @@ export class Account {
   }
 
   /** The highest revision that this device has seen, or that a removal names. */
-  #floor() {
+  #revisionFloor() {
     const { directory, self } = this.#parts
     const named = directory.versions(self.permalink).map(({ cutoff }) => readCutoff(cutoff)?.snapshot.revision ?? 0)
     return Math.max(this.known.highest, ...named.filter((revision) => revision < revisionMax))
@@ -269,7 +271,7 @@ export class Account {
   #remember(revision, root, digest, proven) {
     const highest = Math.max(this.known.highest, proven)
     return this.#parts.state.save({
-      account: { revision, root, digest, highest, isOutdated: revision < this.#floor() }
+      account: { revision, root, digest, highest, isOutdated: revision < this.#revisionFloor() }
     })
   }
 
@@ -303,7 +305,7 @@ export class Account {
     const isEmpty = Object.values(sections).every((section) => !section?.length)
     if ((isEmpty && this.known.highest === 0) || contents.devices.length === 0) return
     if (digestOf(contents) === this.known.digest && (await this.#isAvailable(connection, mayRetry))) return
-    const revision = Math.min(Math.max(replaces, this.#floor()) + 1, replaces + revisionStepMax)
+    const revision = Math.min(Math.max(replaces, this.#revisionFloor()) + 1, replaces + revisionStepMax)
     const bytes = makeSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, self.pair, contents)
     this.#uploadedBytes += bytes.length
     this.#size = this.#uploadedBytes > burstBytes ? bytes.length : 0

@@ -2,7 +2,7 @@ import { nameOfKey } from '../box.js'
 import { hex, unhex } from '../crypto.js'
 import { dayMs, isHexId } from '../values.js'
 
-/** So often the cluster is asked whether an object still exists. */
+/** The interval between checks that an object still exists. */
 const checkMs = 30 * dayMs
 const checkedAtOnceMax = 200
 /** About 2 MiB in the snapshot. */

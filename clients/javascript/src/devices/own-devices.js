@@ -5,7 +5,7 @@ import { ignoring, unique } from '../values.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
-/** So long a device that removes itself waits for its messages to leave. */
+/** How long a device that removes itself waits for its messages to be sent. */
 const sendingMsMax = 5000
 
 /**

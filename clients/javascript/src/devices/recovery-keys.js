@@ -53,29 +53,31 @@ export class RecoveryKeys {
     const connection = await (messenger?.readInbox() ?? attachment.attached())
     await readers.refresh(connection, [])
     if (!readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not support recovery keys yet')
-    const paper = makePaper(self.permalink)
+    const recoveryKey = makePaper(self.permalink)
     const { paper: current, devices } = await self.newest(connection)
     const unreturned = this.#unreturned
-    const also = [...(replace ? [replace] : []), ...unreturned]
+    const cosigner = [...(replace ? [replace] : []), ...unreturned]
       .map((text) => readPaper(text).pair)
       .find(({ publicKey }) => hex(publicKey) === current)
-    if (current && !also) throw hasRecoveryKeyError()
-    await state.save({ unreturned: [...unreturned, paper.text] })
-    const recovery = join(paper.pair.publicKey, lock(paper.lockKey, unhex(self.stored.update ?? '')))
+    if (current && !cosigner) throw hasRecoveryKeyError()
+    await state.save({ unreturned: [...unreturned, recoveryKey.text] })
+    const recovery = join(recoveryKey.pair.publicKey, lock(recoveryKey.lockKey, unhex(self.stored.update ?? '')))
     // Once it is published it must reach its owner, since nothing else can replace it.
-    const unsure = (/** @type {SignetError} */ error) => {
-      throw Object.defineProperty(error, 'recoveryKey', { value: paper.text })
+    const rethrowWithKey = (/** @type {SignetError} */ error) => {
+      throw Object.defineProperty(error, 'recoveryKey', { value: recoveryKey.text })
     }
-    await self.change(connection, { add: paper.pair, also, equals: true, recovery }).catch(unsure)
+    await self
+      .change(connection, { add: recoveryKey.pair, also: cosigner, equals: true, recovery })
+      .catch(rethrowWithKey)
     // An interrupted call may have left the key that it was replacing.
     const replaced = devices.filter((key) => directory.versions(self.permalink).some((each) => each.paper === key))
-    for (const remove of replaced) await self.change(connection, { remove }).catch(unsure)
+    for (const remove of replaced) await self.change(connection, { remove }).catch(rethrowWithKey)
     if (history)
       await keys
-        .publish(connection, paper.pair, paper.reading)
-        .then(() => handover?.giveToRecoveryKey(hex(paper.pair.publicKey)))
-        .catch(unsure)
+        .publish(connection, recoveryKey.pair, recoveryKey.reading)
+        .then(() => handover?.giveToRecoveryKey(hex(recoveryKey.pair.publicKey)))
+        .catch(rethrowWithKey)
     await account.save(connection)
-    return paper.text
+    return recoveryKey.text
   }
 }

@@ -4,11 +4,11 @@ import { SignetError } from '../errors.js'
 import { attempt, bytesOf, ignoring, isHexId, textOf, wrong } from '../values.js'
 import { Tree, blockOf, fileBytesMax } from './tree.js'
 
-/** At so many nodes in turn, or so often at one. */
+/** The total number of attempts. Each uses the next node, if there are several. */
 const triesMax = 3
-const askedAheadMax = 8
-/** A blob: URL has the origin of our page, so nothing that could run there keeps its type. */
-const harmless = /^(image\/(png|jpeg|gif|webp|avif|heic)|(audio|video)\/[a-z0-9-]+|application\/pdf|text\/plain)$/
+const readAheadMax = 8
+/** A blob: URL has the origin of the page, so only media types that cannot run scripts are preserved. */
+const safeTypes = /^(image\/(png|jpeg|gif|webp|avif|heic)|(audio|video)\/[a-z0-9-]+|application\/pdf|text\/plain)$/
 
 /** @type {(bytes: Uint8Array) => import('./tree.js').Card | undefined} */
 export function readCard(bytes) {
@@ -22,7 +22,7 @@ export function readCard(bytes) {
 
 /** The file that a message names. Nothing is fetched before it is asked for. */
 export class ReceivedFile {
-  #card
+  #metadata
   #attachment
   #onOpened
 
@@ -32,7 +32,7 @@ export class ReceivedFile {
    */
   constructor(card, type, attachment, onOpened = () => {}) {
     this.#onOpened = onOpened
-    this.#card = card
+    this.#metadata = card
     this.#attachment = attachment
     this.name = card.name
     this.size = card.size
@@ -40,9 +40,9 @@ export class ReceivedFile {
     this.private = Boolean(card.key)
   }
 
-  /** For passing it on. @param {ReceivedFile} file */
+  /** Returns the attachment metadata, for forwarding the file. @param {ReceivedFile} file */
   static cardOf(file) {
-    return file.#card
+    return file.#metadata
   }
 
   stream({ start = 0, end = this.size } = {}) {
@@ -59,7 +59,7 @@ export class ReceivedFile {
     /** @type {any[]} */
     const parts = []
     for await (const chunk of this.#read(0, this.size)) parts.push(chunk)
-    return new Blob(parts, { type: harmless.test(this.type) ? this.type : 'application/octet-stream' })
+    return new Blob(parts, { type: safeTypes.test(this.type) ? this.type : 'application/octet-stream' })
   }
 
   async url() {
@@ -71,17 +71,20 @@ export class ReceivedFile {
     if (this.private || !connection.url.startsWith('ws')) return URL.createObjectURL(await this.blob())
     // The node keeps only the end of a long name, and it refuses the unpaired surrogates that encoding replaces.
     const name = textOf(bytesOf(this.name.slice(-200)))
-    const { path } = await connection.ask('file', { ticket: new Tree(this.#card).id, type: this.type, name })
+    const { path } = await connection.ask('file', { ticket: new Tree(this.#metadata).id, type: this.type, name })
     return Object.assign(new URL(connection.url.replace('ws', 'http')), { pathname: path, search: '' }).href
   }
 
-  /** Goes on where it was, on whatever connection there is. @param {number} at @param {number} end */
+  /**
+   * Yields the bytes [at, end), and resumes on the next connection after an interruption.
+   * @param {number} at @param {number} end
+   */
   async *#read(at, end) {
     for (let failures = 0; at < end; ) {
       const attachment = this.#attachment()
       const connection = await attachment.attached().catch(ignoring('unreachable'))
       if (!connection) continue
-      const tree = new Tree(this.#card)
+      const tree = new Tree(this.#metadata)
       const [first, last] = [at, end - 1].map((byte) => blockOf(Math.floor(byte / tree.plainBytes)))
       try {
         for (let above; (above = tree.lacks(first)) !== undefined; )
@@ -120,10 +123,10 @@ export async function probe(connection, card) {
 async function* blocksOf(connection, tree, next, end) {
   const { down: pace } = connection
   const id = tree.id
-  let pieceMax = Infinity
+  let requestBlocksMax = Infinity
   for (const asked = []; next < end || asked.length > 0; ) {
-    while (next < end && (asked.length === 0 || (pace.hasRoom && asked.length < askedAheadMax))) {
-      const count = await pace.take(Math.min(end - next, pieceMax))
+    while (next < end && (asked.length === 0 || (pace.hasRoom && asked.length < readAheadMax))) {
+      const count = await pace.take(Math.min(end - next, requestBlocksMax))
       const began = performance.now()
       const answer = connection.ask('file', { get: id, first: next, count })
       answer.then(
@@ -137,7 +140,7 @@ async function* blocksOf(connection, tree, next, end) {
     const { count: given, bytes } = await answer
     if (!(Number.isInteger(given) && given >= 1 && given <= count))
       throw new SignetError('wrong_hash', 'The node gives other blocks than were asked for')
-    if (given < count) [asked.length, next, pieceMax] = [0, first + given, given]
+    if (given < count) [asked.length, next, requestBlocksMax] = [0, first + given, given]
     yield* tree.open(first, given, bytes)
   }
 }

@@ -1,10 +1,10 @@
-// docs/protocol.md, section 18.1: a file as a row of blocks, each of which is checked by one before it.
+// docs/protocol.md, section 18.1: a file as a sequence of blocks, each verified by a hash in an earlier block.
 import { equal, hash, hex, join, lock, number, unhex, unlock } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { inParts } from '../values.js'
 
 /**
- * What a message says of its file; `size` is that before encryption.
+ * `Card` is the attachment metadata in a message. Its `size` is the size before encryption.
  * @typedef {import('signet-client').FileSource} Source
  * @typedef {{ name: string, size: number, owner: string, root?: string, key?: string, text?: string }} Card
  */
@@ -22,7 +22,10 @@ const pageOf = (/** @type {number} */ block) => Math.floor((block - 1) / (pageCh
 const chunkOf = (/** @type {number} */ block) => block - 2 - pageOf(block)
 export const blockOf = (/** @type {number} */ chunk) => 2 + chunk + Math.floor(chunk / pageChunks)
 
-/** Of an author it holds the hashes of all chunks, a 512th of the file. Of a reader, one page of them. */
+/**
+ * The hash tree of a file. A sender holds the hashes of all chunks (1/512 of the file size), and a reader one page of
+ * them.
+ */
 export class Tree {
   /** @type {Uint8Array | undefined} */
   #top
@@ -54,7 +57,7 @@ export class Tree {
   }
 
   /** @param {number} block @param {Uint8Array} bytes */
-  #holds(block, bytes) {
+  #matchesHash(block, bytes) {
     const [list, at] =
       block === 0
         ? [unhex(this.card.root), 0]
@@ -80,10 +83,13 @@ export class Tree {
     ).map((chunk, i) => (this.#key ? lock(this.#key, chunk, first + i) : chunk))
   }
 
-  /** Reads all of it once, and finds the root. `breathe` is awaited between pieces. @param {Source} source @param {() => unknown} breathe */
-  async grow(source, breathe) {
+  /**
+   * Reads the whole file once and computes the root hash. `onBatch` is awaited after each batch of chunks.
+   * @param {Source} source @param {() => unknown} onBatch
+   */
+  async grow(source, onBatch) {
     const hashes = new Uint8Array(32 * this.chunks)
-    for (let at = 0; at < this.chunks; await breathe()) {
+    for (let at = 0; at < this.chunks; await onBatch()) {
       for (const chunk of await this.#chunksOf(source, at, Math.min(at + hashedAtOnce, this.chunks)))
         hashes.set(hash('block', chunk), 32 * at++)
     }
@@ -93,15 +99,15 @@ export class Tree {
     return this
   }
 
-  /** @param {Source} source @param {number} first @param {number} many */
-  async read(source, first, many) {
-    const blocks = Array.from({ length: many }, (_, i) => first + i)
+  /** @param {Source} source @param {number} first @param {number} blockCount */
+  async read(source, first, blockCount) {
+    const blocks = Array.from({ length: blockCount }, (_, i) => first + i)
     const wanted = blocks.filter(isChunk).map(chunkOf)
     const chunks = wanted.length > 0 ? await this.#chunksOf(source, wanted[0], wanted[wanted.length - 1] + 1) : []
     return blocks.map((block) => {
       const bytes = isChunk(block) ? chunks.shift() : block === 0 ? this.#top : this.#pages[pageOf(block)]
-      // Another content under the same key and nonce must not leave.
-      if (!bytes || !this.#holds(block, bytes))
+      // Different content must never be sent under the same key and nonce.
+      if (!bytes || !this.#matchesHash(block, bytes))
         throw new SignetError('file_changed', `${this.card.name} has changed while it was sent`)
       return bytes
     })
@@ -113,12 +119,12 @@ export class Tree {
     return isChunk(block) && !this.#pages[pageOf(block)] ? 1 + pageOf(block) * (pageChunks + 1) : undefined
   }
 
-  /** Checks blocks, and gives the plain chunks among them. @param {number} first @param {number} many @param {Uint8Array} bytes */
-  open(first, many, bytes) {
+  /** Checks blocks, and gives the plain chunks among them. @param {number} first @param {number} blockCount @param {Uint8Array} bytes */
+  open(first, blockCount, bytes) {
     const chunks = []
-    for (let block = first, at = 0; block < first + many; ++block) {
+    for (let block = first, at = 0; block < first + blockCount; ++block) {
       const content = bytes.subarray(at, (at += this.#sizeOf(block)))
-      if (content.length !== this.#sizeOf(block) || !this.#holds(block, content))
+      if (content.length !== this.#sizeOf(block) || !this.#matchesHash(block, content))
         throw new SignetError('wrong_hash', `Block ${block} of a file is not what its author sent`)
       if (block === 0) this.#top = join(content)
       else if (!isChunk(block)) this.#pages = Object.assign([], { [pageOf(block)]: join(content) })

@@ -13,14 +13,15 @@ import { Tree, chunkBytes, fileBytesMax } from './tree.js'
  * @typedef {{ upload: Upload, stop: AbortController, isOfEarlierRun: boolean, storing?: Promise<unknown> }} Running
  */
 
-const passing = ['not_leader', 'unknown_outcome', 'not_found', 'io', 'corrupt', 'disk_full']
+const transientCodes = ['not_leader', 'unknown_outcome', 'not_found', 'io', 'corrupt', 'disk_full']
 const retryMs = [250, 30000]
-/** So long a block waits for messages that are under way. */
-const givesWayMs = 200
+/** How long a block waits for messages that are in flight. */
+const yieldToMessagesMs = 200
 
 /**
- * Takes a file to a majority of the nodes, then its message to the outbox. Durable: `upload/ID` until then; and for a day
- * `filekey/PRINT`, since with the same key it is the same file to the cluster.
+ * Uploads a file to a majority of the nodes, and then moves its message to the outbox. Durable: `upload/ID` until then;
+ * and `filekey/PRINT` for a day, because the cluster recognises a repeated file only if it is encrypted with the same
+ * key.
  */
 export class Uploads {
   static uses = /** @type {const} */ ([
@@ -40,7 +41,7 @@ export class Uploads {
   /** The uploads that have not reached the outbox, by id. @type {Map<string, Running>} */
   #running = new Map()
   #hasResumed = false
-  #trees = new Map() // print → the last one that is being made of it
+  #trees = new Map() // file fingerprint → promise of the last tree queued for it
 
   /** @param {import('../parts.js').Parts<typeof Uploads.uses>} parts */
   constructor(parts) {
@@ -164,9 +165,9 @@ export class Uploads {
       if (!isAwaited) await this.#parts.attachment.pause(0) // the application adds its listeners
       if (source?.size !== upload.card.size)
         throw new SignetError('file_changed', `${upload.card.name} is not there any more, or has changed`)
-      const isPrivate = await this.#persist(how, (connection) => this.#judge(connection, upload))
+      const isPrivate = await this.#withRetries(how, (connection) => this.#preflight(connection, upload))
       const tree = await this.#treeOf(upload, source, isPrivate, how)
-      await this.#persist(how, (connection) => this.#put(connection, tree, source, how))
+      await this.#withRetries(how, (connection) => this.#put(connection, tree, source, how))
       this.#check(how)
       const body = base64(join(JSON.stringify(tree.card)))
       const draft = { ...upload.draft, body, file: tree.id, privacy: isPrivate ? 'required' : 'off' }
@@ -190,10 +191,10 @@ export class Uploads {
   }
 
   /**
-   * On one connection after the other, however long that takes.
+   * Retries `work` across connections, without a time limit.
    * @param {How} how @param {(connection: Connection) => Promise<any>} work
    */
-  async #persist(how, work) {
+  async #withRetries(how, work) {
     const { attachment } = this.#parts
     for (let failures = 0; ; ) {
       this.#check(how)
@@ -202,7 +203,7 @@ export class Uploads {
       try {
         return await work(connection)
       } catch (/** @type {any} */ error) {
-        if (!connection.isOver && !passing.includes(error.code)) throw error
+        if (!connection.isOver && !transientCodes.includes(error.code)) throw error
         if (error.code === 'not_leader') attachment.leave(connection)
         if (!connection.isOver)
           this.#parts.report(new SignetError('delayed', `The node is not accepting files (${error.code})`))
@@ -211,8 +212,11 @@ export class Uploads {
     }
   }
 
-  /** Before anything is read: whether it fits, and whether it is private. @param {Connection} connection @param {Upload} upload */
-  async #judge(connection, { draft, card }) {
+  /**
+   * Checks the size limit before the file is read. Resolves with whether the file must be encrypted.
+   * @param {Connection} connection @param {Upload} upload
+   */
+  async #preflight(connection, { draft, card }) {
     const limit =
       connection.packetBytesMax < chunkBytes + 256
         ? -1
@@ -226,52 +230,53 @@ export class Uploads {
   }
 
   /**
-   * With the key of the last time if not a byte has changed, else with a new one. One file to many people takes turns here.
+   * Builds the hash tree. It reuses the previous key if the content is identical, and otherwise generates one.
+   * Concurrent sends of one private file are serialised here.
    * @param {Upload} upload @param {Source} source @param {boolean} isPrivate @param {How} how
    */
   #treeOf({ card, print }, source, isPrivate, how) {
     const { state } = this.#parts
-    const grow = (/** @type {string | undefined} */ key) =>
+    const buildTree = (/** @type {string | undefined} */ key) =>
       new Tree({ ...card, key }).grow(source, () => this.#check(how))
-    if (!isPrivate) return grow(undefined)
+    if (!isPrivate) return buildTree(undefined)
     const make = async () => {
       const before = state.get(`filekey/${print}`)
-      const same = before && (await grow(before.key))
-      const tree = before && same.card.root === before.root ? same : await grow(hex(random(32)))
+      const same = before && (await buildTree(before.key))
+      const tree = before && same.card.root === before.root ? same : await buildTree(hex(random(32)))
       await state.save({ [`filekey/${print}`]: { key: tree.card.key, root: tree.card.root, at: Date.now() } })
       return tree
     }
-    const mine = (this.#trees.get(print) ?? Promise.resolve()).then(make, make)
-    this.#trees.set(print, mine)
-    return mine.finally(() => this.#trees.get(print) === mine && this.#trees.delete(print))
+    const building = (this.#trees.get(print) ?? Promise.resolve()).then(make, make)
+    this.#trees.set(print, building)
+    return building.finally(() => this.#trees.get(print) === building && this.#trees.delete(print))
   }
 
   /** @param {Connection} connection @param {Tree} tree @param {Source} source @param {How} how */
   async #put(connection, tree, source, how) {
     const { size, root } = tree.card
-    const tell = (/** @type {number} */ blocks) =>
+    const reportProgress = (/** @type {number} */ blocks) =>
       attempt(() => how.onProgress?.({ sent: Math.floor((size * blocks) / tree.blocks), size }))
     for (;;) {
       this.#check(how)
       const { have, stored } = await connection.ask('file', { begin: root, size: tree.size })
       if (!(Number.isInteger(have) && have >= 0 && have <= tree.blocks))
         throw connection.drop(new SignetError('untrue', 'The node reports more blocks than the file has'))
-      tell(have)
+      reportProgress(have)
       if (have === tree.blocks && stored) return
-      await this.#stream(connection, tree, source, have, how, tell)
+      await this.#stream(connection, tree, source, have, how, reportProgress)
     }
   }
 
   /**
-   * Until all has been sent, or the node stands elsewhere than we think.
-   * @param {Connection} connection @param {Tree} tree @param {Source} source @param {number} next @param {How} how @param {(blocks: number) => void} tell
+   * Sends blocks until all are sent, or the node reports an unexpected position.
+   * @param {Connection} connection @param {Tree} tree @param {Source} source @param {number} next @param {How} how @param {(blocks: number) => void} reportProgress
    */
-  async #stream(connection, tree, source, next, how, tell) {
+  async #stream(connection, tree, source, next, how, reportProgress) {
     const { up: pace, packetBytesMax } = connection
     const id = tree.id
     let last, problem
-    let isAstray = false
-    while (next < tree.blocks && !problem && !isAstray) {
+    let isOutOfSync = false
+    while (next < tree.blocks && !problem && !isOutOfSync) {
       this.#check(how)
       const first = next
       const count = await pace.take(Math.min(tree.blocks - first, Math.floor((packetBytesMax - 256) / chunkBytes)))
@@ -279,15 +284,15 @@ export class Uploads {
         pace.done(count)
         throw error
       })
-      await this.#parts.sender.whenIdle(givesWayMs)
+      await this.#parts.sender.whenIdle(yieldToMessagesMs)
       const began = performance.now()
       next = Math.max(next, first + count)
       last = connection.ask('file', { put: id, first }, ...blocks).then(
         ({ have }) => {
           pace.done(count, blocks[0].length, performance.now() - began)
-          isAstray ||= !(have >= first + count && have <= tree.blocks)
-          if (!isAstray) next = Math.max(next, have)
-          if (!isAstray) tell(have)
+          isOutOfSync ||= !(have >= first + count && have <= tree.blocks)
+          if (!isOutOfSync) next = Math.max(next, have)
+          if (!isOutOfSync) reportProgress(have)
         },
         (error) => {
           pace.done(count)

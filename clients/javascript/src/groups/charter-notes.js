@@ -33,7 +33,8 @@ export class CharterNotes {
     if (claims.length === 0) return true
     const chain = known.slice(0, claims[0].number - 1)
     const isFromAdmin = charters.isAdmin(id, from)
-    // A former admin can sign another chain from the time of their office. A first charter conflicts only with another of the creator.
+    // A former admin can fork the chain from when they were an admin. A first charter conflicts only with another by
+    // the creator.
     if (
       chain.length < known.length &&
       (note.proposal || !(isFromAdmin || (known.length === 1 && charters.isAdmin(id, known[0].by))))

@@ -11,7 +11,7 @@ import { ownerOf } from './rosters.js'
 export const adminsMax = 16
 export const successorsMax = 3
 
-/** What holds before the first charter. @type {(id: string) => Charter} */
+/** The implicit roles before the first charter. @type {(id: string) => Charter} */
 export const initialCharter = (id) => ({
   number: 0,
   admins: [ownerOf(id)],

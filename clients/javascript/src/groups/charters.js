@@ -84,7 +84,7 @@ export class Charters {
     if (admins.length > 0) mayBeUnawaited(this.refresh(unique(admins)).then(() => this.#parts.emit('change')))
   }
 
-  /** Only the node says so. @param {string} who */
+  /** This relies on the node's answer, which cannot be verified. @param {string} who */
   isErased(who) {
     const { isAbsent, versions } = this.#parts.readers.of(who)
     return isAbsent || (versions === 0 && this.#unknown.has(who))

@@ -8,7 +8,7 @@ import { changesOf, membersOf } from './rosters.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
-const lifeMs = 7 * dayMs
+const lifetimeMs = 7 * dayMs
 /** In larger groups some device announces a key nearly every day, so a device that has lost one has to ask for it. */
 const followsAnnouncementsMax = 32
 
@@ -77,7 +77,8 @@ export class GroupKeys {
   }
 
   /**
-   * One that only the present devices of the members have. A new one is sent to each.
+   * Returns a key that only the members' current devices have. If there is none, it creates one and sends it to each
+   * member.
    * @param {string} group @param {boolean} isNote a note also reaches those whom this device is about to remove
    */
   choose(group, isNote) {
@@ -93,16 +94,16 @@ export class GroupKeys {
       key.announced === announced &&
       key.isUsed &&
       !key.superseded &&
-      Math.abs(Date.now() - key.made) < lifeMs &&
+      Math.abs(Date.now() - key.made) < lifetimeMs &&
       devices.includes(key.by)
-    const standing = state.under('groupkey/').find(([, key]) => fits(key))?.[1]
-    if (standing && !standing.devices) this.#put({ ...standing, devices: devices.map(fingerprintOf) })
-    if (standing) return unhex(standing.secret)
+    const existing = state.under('groupkey/').find(([, key]) => fits(key))?.[1]
+    if (existing && !existing.devices) this.#put({ ...existing, devices: devices.map(fingerprintOf) })
+    if (existing) return unhex(existing.secret)
     const secret = random(32)
-    const said = { group, audience, announced, changes: changesOf(roster), version: charters.versionOf(group) }
+    const fields = { group, audience, announced, changes: changesOf(roster), version: charters.versionOf(group) }
     const origin = { by: self.key, made: Date.now(), came: Date.now(), position: inbox.begun }
-    this.#put({ ...said, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
-    for (const who of members) sender.note(who, { what: 'key', ...said }, secret, { isGroupKey: true })
+    this.#put({ ...fields, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
+    for (const who of members) sender.note(who, { what: 'key', ...fields }, secret, { isGroupKey: true })
     return secret
   }
 
@@ -135,12 +136,18 @@ export class GroupKeys {
     else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#parts.inbox.begun })
   }
 
-  /** When its maker posts with it, all have been sent it. @param {any} key @param {string} device */
+  /**
+   * Marks a key as in use once its creator posts with it, because by then it has been sent to all members.
+   * @param {any} key @param {string} device
+   */
   noteUse(key, device) {
     if (!key.isUsed && key.by === device) this.#put({ ...key, isUsed: true })
   }
 
-  /** Asks those who are likely to have it. @param {string} group @param {string} name @param {string} author of a post that needs it */
+  /**
+   * Requests a missing key from the post's author, an admin and this identity's other devices.
+   * @param {string} group @param {string} name @param {string} author of a post that needs it
+   */
   ask(group, name, author) {
     const { sender, self, messenger, charters } = this.#parts
     const note = { what: 'want', group, key: name }
@@ -175,7 +182,8 @@ export class GroupKeys {
   }
 
   /**
-   * All that was in the inbox at this time has been read. A key is superseded by a newer one that is in use, or when we leave.
+   * Deletes old keys once the inbox has been read up to `time`. A key is superseded when a newer one is in use, or when
+   * we leave.
    * @param {import('../clock.js').Times} time
    */
   forget(time) {
@@ -189,7 +197,7 @@ export class GroupKeys {
       const isReplaced = newest.has(key.group) && isNewer(newest.get(key.group), key)
       if (needed.has(name) || (!isReplaced && rosters.isMember(key.group))) continue
       const superseded = earliest(key.superseded, time)
-      if (hasPassed(superseded, lifeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
+      if (hasPassed(superseded, lifetimeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
       else if (!isSameJson(superseded, key.superseded)) this.#put({ ...key, superseded })
     }
   }

@@ -142,7 +142,7 @@ export class GroupPosts {
     )
   }
 
-  /** Gives posts their key, once it is known who has left meanwhile. */
+  /** Encrypts and sends the waiting posts, after refreshing the membership of their groups. */
   flush() {
     const { attachment, state, groups } = this.#parts
     const { connection } = attachment

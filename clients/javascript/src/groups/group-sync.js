@@ -96,7 +96,7 @@ export class GroupSync {
   }
 
   /**
-   * Members let nobody in on the word of a removed device, so this identity repeats what the device may have announced.
+   * Members accept no additions from a removed device, so this identity repeats what the device may have announced.
    * Resolves with the links of those messages.
    * @param {string} [removed]
    */
@@ -113,7 +113,7 @@ export class GroupSync {
     return (await Promise.all(links)).flat()
   }
 
-  /** It acts once, when a new or updated device has read its inbox. */
+  /** Runs once, when a new or updated device has read its inbox. */
   introduceDevice() {
     const { state, rosters, charters, readers, self } = this.#parts
     if (state.get('isIntroduced')) return
@@ -167,7 +167,7 @@ export class GroupSync {
     return [...charters.current(id).admins, ...charters.remaining(id).successors]
   }
 
-  /** Makes the room's list of members that of the roster again. @param {string} id */
+  /** Synchronises the room's member list with the roster. @param {string} id */
   repair(id) {
     const { rooms, rosters } = this.#parts
     rooms.admitAll(id)

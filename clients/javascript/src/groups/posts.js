@@ -18,7 +18,7 @@ import { changesOf } from './rosters.js'
  */
 
 const heldMax = 1000
-/** So many posts of each device are remembered by their links, for the cutoff of its owner's membership. */
+/** How many recent post links are kept for each device, for the cutoff when its owner leaves the group. */
 const recentMax = 16
 
 /** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
@@ -54,7 +54,7 @@ export class Posts {
     this.#parts = parts
   }
 
-  /** @param {any} said @param {Facts} facts of the room's message */
+  /** @param {any} forwarded @param {Facts} facts of the room's message */
   async take({ room: id, signed, number, author, file }, { from: bot, index, position }) {
     const { state, self, rosters, lateMembers, charters, groupSync } = this.#parts
     /** @type {Post} */
@@ -95,7 +95,7 @@ export class Posts {
     })
   }
 
-  /** Looks again at posts that came before their key or their roster. @param {string} [id] */
+  /** Retries the posts that arrived before their key or their roster. @param {string} [id] */
   async release(id) {
     if (this.#isReleasing) return
     const { state, groupKeys } = this.#parts
@@ -273,7 +273,7 @@ export class Posts {
     }
   }
 
-  /** False: it has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
+  /** Returns false if the post has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
   async #open(post, wasHeld) {
     const {
       receiver,

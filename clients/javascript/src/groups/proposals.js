@@ -5,7 +5,7 @@ import { formerMembersOf, isIn } from './rosters.js'
 /** @typedef {import('./charters.js').Change & { group: string }} Proposal */
 
 /** A post names each person three times: inside its box, outside it, and for the room. */
-const entriesAProposal = 40
+const entriesPerProposal = 40
 
 /**
  * Changes of a group that another admin could contradict. Such a change is posted one step at a time, and a step takes effect, also on
@@ -132,7 +132,7 @@ export class Proposals {
     const { counts } = rosters.get(id)
     const people = [...remove.filter((who) => isIn(counts[who])), ...add.filter((who) => !isIn(counts[who]))].slice(
       0,
-      entriesAProposal
+      entriesPerProposal
     )
     const renaming =
       proposal.name !== undefined && proposal.name !== rosters.show(id).name && charters.renaming(id, proposal.name)

@@ -55,7 +55,7 @@ export class Rooms {
     for (const request of requests) this.#send(id, 'Admit', request)
   }
 
-  /** Makes the room's list of members that of the roster. @param {string} id */
+  /** Synchronises the room's member list with the roster. @param {string} id */
   admitAll(id) {
     const { rosters, lateMembers } = this.#parts
     const roster = rosters.get(id)

@@ -3,7 +3,7 @@ import { SignetError } from '../errors.js'
 import { fingerprintOf, isGroupId, isHexId, isSameJson, sortedByKey } from '../values.js'
 
 /**
- * A count rises with each coming and going: odd is in, even is out.
+ * A person's count increases with each join and leave: odd means a member, even a former member.
  * `cutoffs` has the last posts of each former member's devices. `isFinal`: the room has confirmed that no more precede the removal.
  * `skipped`: the position of the inbox up to which the record may lack posts.
  * @typedef {{ n: number, recent?: [number, string][] }} LastPosts
@@ -11,10 +11,10 @@ import { fingerprintOf, isGroupId, isHexId, isSameJson, sortedByKey } from '../v
  * @typedef {{ name: string, bot: string, counts: Record<string, number>, cutoffs?: Record<string, Cutoff> }} Roster
  */
 
-/** Even, so that whoever is in can be put out. */
+/** The maximum is even, so that a member can always be removed. */
 const countMax = 0xfffffffe
-/** Above so many members there are neither marks nor signals. */
-const closeCircleMax = 32
+/** Larger groups have no delivery receipts, read receipts or signals. */
+const smallGroupMax = 32
 /** About 30 groups of the largest size. */
 const strangerBytesMax = 2 * 1024 * 1024
 
@@ -139,7 +139,7 @@ export class Rosters {
   /** The other members, if they are few. @param {string} id */
   closeCircle(id) {
     const members = membersOf(this.find(id) ?? { counts: {} })
-    return members.length > closeCircleMax ? [] : members.filter((who) => who !== this.#parts.self.permalink)
+    return members.length > smallGroupMax ? [] : members.filter((who) => who !== this.#parts.self.permalink)
   }
 
   /**
@@ -168,7 +168,10 @@ export class Rosters {
     this.merge(id, { name, bot, counts, cutoffs: Object.fromEntries(Object.keys(counts).filter(leaves).map(cutoffOf)) })
   }
 
-  /** The higher count stays, so no order and no repetition brings anybody back. @param {string} id @param {Partial<Roster>} news */
+  /**
+   * The higher count wins, so a reordered or repeated update cannot restore a removed member.
+   * @param {string} id @param {Partial<Roster>} news
+   */
   merge(id, { name = '', bot = '', counts = {}, cutoffs = {} }) {
     /** @type {Roster} */
     const before = this.#rosters.get(id) ?? { name, bot, counts: {} }
@@ -199,7 +202,7 @@ export class Rosters {
   }
 
   /**
-   * Whether the author of a post was a member when it was sent. `unproven`: that is only the node's word.
+   * Whether the author of a post was a member when it was sent. `unproven`: only the node claims so.
    * @param {string} id @param {import('../message.js').Facts} post @returns {'yes' | 'unproven' | 'no' | 'unknown'}
    */
   wasMember(id, { from, device, n, link, position }) {

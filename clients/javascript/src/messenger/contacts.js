@@ -5,7 +5,7 @@ const presenceMs = 60000
 const goodbyeMsMax = 1000
 const nameLengthMax = 1000
 
-/** Names of one's own for others, under `contact/PERMALINK`; and which of them are here. */
+/** The user's names for contacts, stored under `contact/PERMALINK`, and their presence. */
 export class Contacts {
   static uses = /** @type {const} */ ([
     'account',
@@ -23,7 +23,7 @@ export class Contacts {
   #parts
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
-  #heard = new Map() // device → {who, at}
+  #lastSeen = new Map() // device → {who, at}
 
   /** @param {import('../parts.js').MessengerParts<typeof Contacts.uses>} parts */
   constructor(parts) {
@@ -53,17 +53,20 @@ export class Contacts {
     await state.save({})
   }
 
-  /** The later one counts. @param {{ who: string, name: string | null, time: number }} contact */
+  /** The last write wins. @param {{ who: string, name: string | null, time: number }} contact */
   merge({ who, name, time }) {
     const { state } = this.#parts
     if (!isHexId(who) || !(time > (state.get(`contact/${who}`)?.time ?? 0))) return
     state.set({ [`contact/${who}`]: { who, name, time } })
     this.#parts.account.changed()
     this.#parts.emit('contact', { permalink: who, name })
-    this.#say(name === null ? 'away' : 'hello', [who])
+    this.#sendPresence(name === null ? 'away' : 'hello', [who])
   }
 
-  /** Finds new devices of contacts, and tells them that we are here. @param {import('../connection.js').Connection} connection */
+  /**
+   * Discovers new devices of contacts, and announces that this device is online.
+   * @param {import('../connection.js').Connection} connection
+   */
   greet(connection) {
     this.#parts.onTheSide(
       connection,
@@ -72,42 +75,42 @@ export class Contacts {
         this.all.map(({ permalink }) => permalink)
       )
     )
-    if (this.#parts.options.presence) this.#stay('hello')
+    if (this.#parts.options.presence) this.#heartbeat('hello')
   }
 
-  /** @param {string} word */
-  #stay(word) {
+  /** @param {string} status */
+  #heartbeat(status) {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#stay('here'), presenceMs)
-    for (const [device, { who, at }] of this.#heard)
+    this.#timer = setTimeout(() => this.#heartbeat('here'), presenceMs)
+    for (const [device, { who, at }] of this.#lastSeen)
       if (Date.now() - at > 2.5 * presenceMs) this.hear(who, device, 'away')
-    this.#say(word)
+    this.#sendPresence(status)
   }
 
   async sayGoodbye() {
-    await Promise.race([this.#say('away'), this.#parts.attachment.pause(goodbyeMsMax)])
+    await Promise.race([this.#sendPresence('away'), this.#parts.attachment.pause(goodbyeMsMax)])
   }
 
-  /** @param {string} word */
-  async #say(word, people = this.all.map(({ permalink }) => permalink)) {
-    if (this.#parts.options.presence) await this.#parts.signals.send(people, presenceType, word)
+  /** @param {string} status */
+  async #sendPresence(status, people = this.all.map(({ permalink }) => permalink)) {
+    if (this.#parts.options.presence) await this.#parts.signals.send(people, presenceType, status)
   }
 
   /** @param {string} permalink */
   #isHere(permalink) {
-    return [...this.#heard.values()].some(({ who }) => who === permalink)
+    return [...this.#lastSeen.values()].some(({ who }) => who === permalink)
   }
 
-  /** @param {string} who @param {string} device @param {string} word */
-  hear(who, device, word) {
+  /** @param {string} who @param {string} device @param {string} status */
+  hear(who, device, status) {
     if (
       !this.#parts.options.presence ||
-      (word !== 'away' && typeof this.#parts.state.get(`contact/${who}`)?.name !== 'string')
+      (status !== 'away' && typeof this.#parts.state.get(`contact/${who}`)?.name !== 'string')
     )
       return
     const was = this.#isHere(who)
-    word === 'away' ? this.#heard.delete(device) : this.#heard.set(device, { who, at: Date.now() })
-    if (word === 'hello') this.#say('here', [who])
+    status === 'away' ? this.#lastSeen.delete(device) : this.#lastSeen.set(device, { who, at: Date.now() })
+    if (status === 'hello') this.#sendPresence('here', [who])
     if (was !== this.#isHere(who)) this.#parts.emit('presence', { permalink: who, isHere: !was })
   }
 }

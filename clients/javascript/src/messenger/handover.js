@@ -9,14 +9,14 @@ import { isExpired } from './history-order.js'
 
 const prefixes = ['chain/', 'readers/', 'contact/', 'charter/', 'group/', 'groupkey/', 'post/', 'held/', 'missing/']
 const partBytes = 160000
-const lifeMs = 30 * dayMs
+const lifetimeMs = 30 * dayMs
 const lineFeed = 10
 const linksMax = 1000
 
 const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('handover', part)))
 
 /**
- * What a new device gets from an old one, as private notes through their inbox. The parts form one JSON array with a row on each line,
+ * Transfers history and state to a new device, as private notes through their inbox. The parts form one JSON array with a row on each line,
  * so neither side holds more than a part in memory.
  *
  * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `handoverLinks`;
@@ -64,7 +64,10 @@ export class Handover {
     return (state.get('isHandedOver') ? state.get('post/skipped') : self.stored.joined?.handed) ?? 0
   }
 
-  /** The later ones count. @param {[] | [number, string[], number?]} recoveryParts */
+  /**
+   * Keeps the newer list, by identity version and then by time.
+   * @param {[] | [number, string[], number?]} recoveryParts
+   */
   mergeRecoveryParts(recoveryParts) {
     const [otherVersion = 0, , otherTime = 0] = recoveryParts
     const [version = 0, , time = 0] = this.recoveryParts
@@ -90,15 +93,15 @@ export class Handover {
     return this.links.some((each) => each.endsWith(fingerprintOf(link)))
   }
 
-  /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} paper */
-  async giveToRecoveryKey(paper) {
+  /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} recoveryKey */
+  async giveToRecoveryKey(recoveryKey) {
     await this.#parts.messenger.readInbox()
-    await this.give(paper, true)
+    await this.give(recoveryKey, true)
   }
 
-  /** Stores the history for this recovery key again, once the inbox has been read to its end. @param {string} paper */
-  requestRepeat(paper) {
-    return this.#parts.state.save({ repeatHandover: paper })
+  /** Stores the history for this recovery key again, once the inbox has been read to its end. @param {string} recoveryKey */
+  requestRepeat(recoveryKey) {
+    return this.#parts.state.save({ repeatHandover: recoveryKey })
   }
 
   /** After a failure, it is tried again when the inbox has next been read to its end. */
@@ -107,10 +110,10 @@ export class Handover {
     if (!state.get('repeatHandover') || this.#isRepeating) return
     this.#isRepeating = true
     try {
-      for (let paper; (paper = state.get('repeatHandover')); ) {
+      for (let recoveryKey; (recoveryKey = state.get('repeatHandover')); ) {
         await messenger.readInbox()
-        if (paper === self.identity.paper) await this.give(paper, true)
-        if (paper === state.get('repeatHandover')) await state.save({ repeatHandover: null })
+        if (recoveryKey === self.identity.paper) await this.give(recoveryKey, true)
+        if (recoveryKey === state.get('repeatHandover')) await state.save({ repeatHandover: null })
       }
     } catch (/** @type {any} */ error) {
       if (!this.#parts.isClosing) this.#parts.report(error)
@@ -118,8 +121,8 @@ export class Handover {
     this.#isRepeating = false
   }
 
-  /** @param {boolean} isForPaper @returns {AsyncGenerator<Row>} */
-  async *#rows(isForPaper) {
+  /** @param {boolean} isForRecoveryKey @returns {AsyncGenerator<Row>} */
+  async *#rows(isForRecoveryKey) {
     const { state, history } = this.#parts
     yield* prefixes.flatMap((prefix) =>
       state.under(prefix).map(([key, value]) => /** @type {Row} */ ([prefix, key, value]))
@@ -128,7 +131,7 @@ export class Handover {
     const { count } = history.restores.tally
     for await (const { restores = 0, ...stored } of history.all()) {
       // A handover for a recovery key never expires, so it only names the messages that do.
-      if (isForPaper && stored.expires) {
+      if (isForRecoveryKey && stored.expires) {
         const { link, from, chat, index, time, expires } = stored
         yield ['expiring/', link, { link, from, chat, index, time, expires }]
         continue
@@ -138,11 +141,11 @@ export class Handover {
     }
   }
 
-  /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or of a paper */
-  async give(to, isForPaper = false) {
+  /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or the public key of a recovery key */
+  async give(to, isForRecoveryKey = false) {
     const { account, clock, inbox, messenger, sender, self } = this.#parts
     const { handled } = inbox
-    const expires = isForPaper ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifeMs
+    const expires = isForRecoveryKey ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifetimeMs
     /** @type {string[]} */
     const digests = []
     const send = async (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
@@ -154,7 +157,7 @@ export class Handover {
     let lines = [join('[\n')]
     let size = 0
     let separator = ''
-    for await (const row of this.#rows(isForPaper)) {
+    for await (const row of this.#rows(isForRecoveryKey)) {
       lines.push(join(separator + JSON.stringify(row) + '\n'))
       separator = ','
       for (size += lines[lines.length - 1].length; size > partBytes; size = lines[0].length) {
@@ -165,7 +168,7 @@ export class Handover {
     }
     await send(join(...lines, ']'), true)
     const time = Math.max(Date.now(), (this.recoveryParts[2] ?? 0) + 1)
-    if (isForPaper) this.mergeRecoveryParts([self.identity.versions, digests, time])
+    if (isForRecoveryKey) this.mergeRecoveryParts([self.identity.versions, digests, time])
     // Our other devices learn from the snapshot which unsends to list in it. This device and the new one need no note.
     await account.save()
     if (self.identity.devices.length > 2) messenger.tellOwn({ what: 'account' })
@@ -176,8 +179,8 @@ export class Handover {
   async take(note, bytes, { index, link, expires, fromRemovedDevice }) {
     const { state, self, posts, unsends } = this.#parts
     if (note.for !== self.stored.joined?.as || state.get('isHandedOver')) return
-    const pieces = state.under('handover/')
-    const before = state.get('handoverProgress') ?? { next: pieces.length, isWhole: true, isProven: true }
+    const fragments = state.under('handover/')
+    const before = state.get('handoverProgress') ?? { next: fragments.length, isWhole: true, isProven: true }
     if (!(note.part >= before.next)) return
     const isLast = note.part === note.parts - 1
     const progress = {
@@ -186,8 +189,8 @@ export class Handover {
       isProven: before.isProven && (!fromRemovedDevice || this.recoveryParts[1]?.[note.part] === digestOf(bytes))
     }
     const end = isLast ? bytes.length : bytes.lastIndexOf(lineFeed) + 1
-    const finished = end > 0 || isLast ? pieces : []
-    const text = textOf(join(...finished.map(([, piece]) => unbase64(piece.bytes)), bytes.subarray(0, end)))
+    const finished = end > 0 || isLast ? fragments : []
+    const text = textOf(join(...finished.map(([, fragment]) => unbase64(fragment.bytes)), bytes.subarray(0, end)))
     for (const line of text.split('\n'))
       progress.isWhole = (await this.#takeLine(line, progress.isProven)) && progress.isWhole
     state.set({
@@ -216,8 +219,8 @@ export class Handover {
   #finish({ isWhole, isProven }) {
     const { state } = this.#parts
     if (!(isWhole && isProven) && this.skipped > 0) state.set({ 'post/skipped': this.skipped })
-    const pieces = state.under('handover/').map(([key]) => [`handover/${key}`, null])
-    state.set({ ...Object.fromEntries(pieces), handoverProgress: null, isHandedOver: true })
+    const fragments = state.under('handover/').map(([key]) => [`handover/${key}`, null])
+    state.set({ ...Object.fromEntries(fragments), handoverProgress: null, isHandedOver: true })
     const what =
       'The history for this device is incomplete, because the nodes no longer have all of it; invite the device again'
     if (!isWhole) this.#parts.report(new SignetError('withheld', what, { reason: 'history' }))
@@ -232,10 +235,13 @@ export class Handover {
     return true
   }
 
-  /** Of a removed device only what grants nothing is taken, and its messages are flagged. @param {Row} row @param {boolean} isProven */
+  /**
+   * If the sender is a removed device, only rows that grant no rights are imported, and messages are flagged.
+   * @param {Row} row @param {boolean} isProven
+   */
   async #takeRow([prefix, key, value], isProven) {
     const { state, history, contacts, rosters, charters } = this.#parts
-    const standing = state.get(prefix + key)
+    const existing = state.get(prefix + key)
     if (prefix === 'history/') {
       const { restores = 0, ...row } = value
       await history.add(fromStored(isProven ? row : { ...row, fromRemovedDevice: true }), restores)
@@ -244,7 +250,7 @@ export class Handover {
       if (!isExpired(value, this.#parts.clock) && !(await history.find(key)))
         this.#parts.missing.add(value, 'sent_before_joining', value.chat)
     } else if (prefix === 'groupkey/') {
-      state.set({ [prefix + key]: standing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
+      state.set({ [prefix + key]: existing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
     } else if (!isProven) {
       if (prefix === 'missing/') state.set({ [prefix + key]: value })
     } else if (prefix === 'contact/') {
@@ -254,11 +260,11 @@ export class Handover {
     } else if (prefix === 'group/') {
       rosters.merge(key, value)
     } else if (prefix === 'readers/') {
-      const wasPrivate = value.wasPrivate || standing?.wasPrivate
-      state.set({ [prefix + key]: { ...(standing ?? value), wasPrivate, at: 0 } })
+      const wasPrivate = value.wasPrivate || existing?.wasPrivate
+      state.set({ [prefix + key]: { ...(existing ?? value), wasPrivate, at: 0 } })
     } else if (prefixes.includes(prefix)) {
-      const isNewer = prefix === 'chain/' && value.versions > standing?.versions
-      if (standing === undefined || isNewer) state.set({ [prefix + key]: value })
+      const isNewer = prefix === 'chain/' && value.versions > existing?.versions
+      if (existing === undefined || isNewer) state.set({ [prefix + key]: value })
     }
   }
 }

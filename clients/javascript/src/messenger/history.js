@@ -10,7 +10,7 @@ import { Restores } from '../restore/restores.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
-/** So long after the start, the deletion of expired messages waits for a node to tell the time. They are hidden meanwhile. */
+/** How long after startup the deletion of expired messages waits for the cluster time. They are hidden meanwhile. */
 const clockWaitMs = 20000
 /** An unsend is remembered for this long, because a handover may still bring the message. */
 export const rememberedMs = 30 * dayMs

@@ -3,12 +3,12 @@ import { dayMs, inParts, isHexId } from '../values.js'
 /** @typedef {import('../message.js').Facts} Facts */
 
 const kinds = /** @type {const} */ (['delivered', 'read'])
-/** Marks of this time leave as one note. */
-const gatherMs = 200
+/** Receipts within this interval are sent as one note. */
+const batchMs = 200
 const linksMax = 1000
 const earlyMax = 10000
 
-/** Delivered and read. Those that have not left yet stand under `mark/TO/KIND/LINK`. */
+/** Delivery and read receipts. Pending ones are stored under `mark/TO/KIND/LINK`. */
 export class Marks {
   static uses = /** @type {const} */ ([
     'attachment',
@@ -46,25 +46,25 @@ export class Marks {
       if (!stored || stored.isRead) return
       history.put({ ...stored, isRead: true })
       this.note(stored, 'read')
-      this.#gather(self.permalink, 'read', link)
+      this.#enqueue(self.permalink, 'read', link)
     })
     marking.catch((error) => this.#parts.closed || this.#parts.report(error))
   }
 
-  /** For its author. @param {Facts} message @param {string} kind */
+  /** Queues a receipt for the author of the message. @param {Facts} message @param {string} kind */
   note({ from, link, group, private: isPrivate }, kind) {
     const {
       options: { marks = true },
       rosters
     } = this.#parts
-    if (marks && isPrivate && (!group || rosters.closeCircle(group).includes(from))) this.#gather(from, kind, link)
+    if (marks && isPrivate && (!group || rosters.closeCircle(group).includes(from))) this.#enqueue(from, kind, link)
   }
 
   /** @param {string} to @param {string} kind @param {string} link */
-  #gather(to, kind, link) {
+  #enqueue(to, kind, link) {
     this.#parts.state.set({ [`mark/${to}/${kind}/${link}`]: true })
     if (this.#parts.closed) return
-    this.#timer ??= setTimeout(() => this.flush(), gatherMs)
+    this.#timer ??= setTimeout(() => this.flush(), batchMs)
   }
 
   async flush() {
@@ -116,7 +116,7 @@ export class Marks {
   #takeOne(link, stored, mark) {
     const { state, self, history, rosters } = this.#parts
     if (!stored) {
-      // it may have overtaken the outcome, or the note of the device that sent it
+      // A receipt can arrive before the message's outcome, or before the copy from the device that sent the message.
       if (++this.#early < earlyMax)
         state.set({
           [`early/${link}`]: {

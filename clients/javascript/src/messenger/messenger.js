@@ -34,7 +34,7 @@ function ignoreIfNoReader(error) {
   if (!['not_for_here', 'not_private'].includes(error.code)) throw error
 }
 
-/** What `messenger: true` adds, and which of its parts takes which note (docs/protocol.md, 17.1). */
+/** Creates the parts that `messenger: true` adds, and routes notes to them (docs/protocol.md, 17.1). */
 export class Messenger {
   static uses = /** @type {const} */ ([
     'account',
@@ -162,7 +162,7 @@ export class Messenger {
     }
   }
 
-  /** The same on one connection after the other. Resolves with the one on which the inbox was read. */
+  /** Repeats `catchUp` across connections. Resolves with the connection on which it has finished. */
   async readInbox() {
     for (;;) {
       const connection = await this.#parts.confirmed()
@@ -177,7 +177,10 @@ export class Messenger {
     if (self.identity.devices.length > 1) return sender.note(self.permalink, fields, bytes, more)
   }
 
-  /** A message of ours stands. Posts come back from their room. @param {import('../message.js').Draft} draft @param {any} outcome */
+  /**
+   * Records a message that the cluster has accepted. A post enters the history only when its room forwards it.
+   * @param {import('../message.js').Draft} draft @param {any} outcome
+   */
   async accepted(draft, { link, index, n }) {
     const { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet } = draft
     if (group) this.unconfirmed.add(draft, { link, index, n })
@@ -230,7 +233,10 @@ export class Messenger {
     await answered
   }
 
-  /** A message or a note, opened. @param {Facts} facts @param {import('../cutoff.js').Standing} standing */
+  /**
+   * Handles a message or a note after decryption.
+   * @param {Facts} facts @param {import('../cutoff.js').Standing} standing
+   */
   async take(facts, standing) {
     const { self, clock } = this.#parts
     const { position, index, link } = facts

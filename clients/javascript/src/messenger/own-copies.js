@@ -20,7 +20,7 @@ export class OwnCopies {
   send(message, bytes) {
     const { clock, messenger } = this.#parts
     const { expires } = message
-    // The end has passed if the message has waited for long, and then there is nothing to tell.
+    // A message that has expired in the queue needs no copy.
     if (expires <= clock.reached) return
     try {
       messenger.tellOwn({ what: 'sent', message }, bytes, { expires })

@@ -2,7 +2,7 @@ import { readReader } from '../box.js'
 import { unbase64 } from '../crypto.js'
 
 /**
- * The reader record of the recovery key with history (docs/protocol.md, section 17.4). Only that key can sign the record, so each device
+ * The key announcement of the recovery key with history (docs/protocol.md, section 17.4). Only that key can sign it, so each device
  * keeps a copy, and publishes it again if a restore of the cluster has lost it.
  *
  * Durable: `recoveryReader`: {paper, signed}.
@@ -18,15 +18,15 @@ export class RecoveryReader {
   }
 
   /** The signing key of the current recovery key, if there is one. */
-  get #paper() {
+  get #recoveryKey() {
     const { self } = this.#parts
     return self.identity.paper
   }
 
-  /** @param {Uint8Array} cluster @param {string[]} records the signed reader records of our identity, as a node shows them */
+  /** @param {Uint8Array} cluster @param {string[]} records the signed key announcements of our identity, as a node shows them */
   keep(cluster, records) {
     const { state, self } = this.#parts
-    const paper = this.#paper
+    const paper = this.#recoveryKey
     if (!paper || state.get('recoveryReader')?.paper === paper) return
     const signed = records.find((each) => readReader(unbase64(each), cluster, self.permalink)?.device === paper)
     if (signed) state.set({ recoveryReader: { paper, signed } })
@@ -36,8 +36,8 @@ export class RecoveryReader {
   async publishIfLost(connection) {
     const { state, readers, self, handover } = this.#parts
     const { paper, signed } = state.get('recoveryReader') ?? {}
-    if (!signed || paper !== this.#paper || !readers.isOffered || readers.of(self.permalink).shown[paper]) return
-    // The history for that key was stored after the record, so it is lost too.
+    if (!signed || paper !== this.#recoveryKey || !readers.isOffered || readers.of(self.permalink).shown[paper]) return
+    // The history for that key was stored after the announcement, so it is lost too.
     await handover?.requestRepeat(paper)
     await connection.ask('readers', { publish: signed })
   }

@@ -29,7 +29,7 @@ export class HostLink {
   #calls = new Map()
   #lastCall = 0
   #missedPings = 0
-  /** It opens the store with a code, which no other host would check. */
+  /** True if this tab opens the store with an invitation or a recovery key, which another host would not check. */
   #needsOwnHost
   #timer = setInterval(() => this.#ping(), pingMs)
   #releaseLock = () => {}

@@ -164,7 +164,7 @@ export class Host {
     delivery.resolve()
   }
 
-  /** What fails because this host ends is left to the next one. @param {any} message */
+  /** Errors during shutdown are not posted, so that the next host handles those calls. @param {any} message */
   #post(message) {
     if (!this.#device || (this.#device.isClosing && message.error) || (this.#device.closed && message.what === 'event'))
       return

@@ -64,7 +64,7 @@ export class SharedClient {
     const start = () =>
       me.#link.start().then(() => (timeoutMs > 0 ? me.#call('attached', timeoutMs) : me.#call('assign', {})))
     try {
-      // A call with a code replaces the host, so two such calls must not overlap.
+      // A call with an invitation or a recovery key replaces the host, so two such calls must not overlap.
       await (options.identity || options.recoveryKey
         ? navigator.locks.request(`signet-open ${options.store}`, start)
         : start())
@@ -118,7 +118,7 @@ export class SharedClient {
   }
 
   /** For what the application cannot await. @param {string} method @param {unknown[]} args */
-  #tell(method, ...args) {
+  #callInBackground(method, ...args) {
     this.#track(this.#call(method, ...args).catch((error) => this.#link.ended || this.#events.report(error)))
   }
 
@@ -157,8 +157,8 @@ export class SharedClient {
         })
       return Object.assign(connection, { ask })
     }
-    const leave = (/** @type {{ isOver: boolean }} */ { isOver }) => isOver || this.#tell('leaveNode')
-    const release = (/** @type {string} */ link) => this.#tell('releaseFile', link)
+    const leave = (/** @type {{ isOver: boolean }} */ { isOver }) => isOver || this.#callInBackground('leaveNode')
+    const release = (/** @type {string} */ link) => this.#callInBackground('releaseFile', link)
     return { attachment: { attached, leave, pause: async () => {} }, heldFiles: { release } }
   }
 
@@ -181,7 +181,7 @@ export class SharedClient {
     const isFile = content instanceof Blob
     if (isFile && signal?.aborted) return Promise.reject(cancelledError())
     const { id, answer } = this.#link.call('send', [to, content, options], { onStored, onProgress })
-    if (isFile) signal?.addEventListener('abort', () => this.#tell('cancel', id), { once: true })
+    if (isFile) signal?.addEventListener('abort', () => this.#callInBackground('cancel', id), { once: true })
     /** @type {Promise<any>} */
     const sending = answer.catch((error) => {
       const isInvalid = ['invalid_argument', 'too_large', 'not_a_member'].includes(error.code)
@@ -197,7 +197,7 @@ export class SharedClient {
   }
 
   set profile(profile) {
-    this.#tell('assign', { profile })
+    this.#callInBackground('assign', { profile })
   }
 
   get inFront() {
@@ -223,7 +223,7 @@ export class SharedClient {
 
   /** @param {{ link: string }} message */
   markRead({ link }) {
-    this.#tell('markRead', { link })
+    this.#callInBackground('markRead', { link })
   }
 
   /** @param {import('signet-client').Version} [before] */
