@@ -1,5 +1,6 @@
 #include "storage/backup/backup.hpp"
 
+#include "storage/backup/bucket_claim.hpp"
 #include "storage/backup/file_upkeep.hpp"
 #include "storage/lmdb/data_file.hpp"
 #include "storage/log/event_log.hpp"
@@ -298,6 +299,9 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   out.applied = applied.index;
   out.state_hash = applied.state_hash;
   out.base_snapshot = snapshot_until(txn, end);
+  out.lineage = read_lineage(txn, out.cluster);
+  if (const auto restore = find_newest_event(txn, security_kind::restore))
+    out.restored = restore->event.time;
   return out;
 }
 

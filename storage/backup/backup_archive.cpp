@@ -73,6 +73,9 @@ backup_manifest manifest_of(const ordered_json& from) {
     out.lock = text(from, "lock");
   out.files_missing = from.contains("files_missing") ? number(from, "files_missing") : 0;
   out.stated_scope = scope_in(from);
+  if (from.contains("lineage"))
+    read(from, "lineage", out.lineage);
+  out.restored = wall_ms{from.contains("restored_ms") ? number(from, "restored_ms") : 0};
   out.encrypted_store = from.contains("encrypted_store");
   for (const auto& each : list(from, "parts")) {
     const auto kind = std::ranges::find(part_names, text(each, "kind"));
@@ -130,6 +133,10 @@ std::string to_text(const backup_manifest& what) {
     out["files_missing"] = what.files_missing;
   if (what.stated_scope)
     out["scope"] = what.stated_scope->names();
+  if (!what.lineage.is_zero())
+    out["lineage"] = what.lineage.hex();
+  if (what.restored != wall_ms{})
+    out["restored_ms"] = value(what.restored);
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())

@@ -4,6 +4,7 @@
 #include "storage/file_bucket/placement.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/metadata/running_writer.hpp"
 #include "storage/retention/restores.hpp"
 #include "storage/views/ask_store.hpp"
 #include "storage/views/read.hpp"
@@ -25,30 +26,40 @@ bool holds_anchor(const read_txn& txn, const s3::log_anchor& anchor) {
          anchor_hash(txn, anchor.index).value_or(anchor.record) == anchor.record;
 }
 
-/// The newest restore event names the lineage. It is replicated, and retention never deletes it.
 result<s3::claim> claim_of(const read_txn& txn, const std::filesystem::path& data) {
   const auto identity = find_identity(txn);
   const auto applied = read_applied(txn).index;
   const auto record = applied == log_index{} ? std::nullopt : anchor_hash(txn, applied);
   if (!identity || !record)
     return fail(ec::not_found, data.string() + " contains no store that has ever been started");
-  const auto event = find_newest_event(txn, security_kind::restore);
-  const auto event_index = event ? event->key.index : log_index{};
   if (is_restore_unrecorded(txn))
     return fail(ec::configuration, data.string() + " was restored and has not run since; start the restored cluster, "
                                                    "and wait until it is ready");
-  const auto event_time = event ? event->event.time : wall_ms{};
-  return s3::claim{claimed_cluster(identity->cluster),
-                   hash(label::backup, {as_bytes("lineage"), identity->cluster.view(), big_endian(value(event_index)),
-                                        big_endian(value(event_time))}),
-                   {applied, *record}};
+  return s3::claim{claimed_cluster(identity->cluster), read_lineage(txn, identity->cluster), {applied, *record}};
+}
+
+/// A restored node can be ready shortly before it has applied that event.
+void wait_for_restore_event(const std::filesystem::path& data, const std::shared_ptr<const data_key>& encrypted_by) {
+  const auto is_pending = [&] {
+    return ask_store(data, encrypted_by, is_restore_unrecorded).value_or(false) && is_node_running(data);
+  };
+  for (int waits = 0; waits < 50 && is_pending(); ++waits)
+    std::this_thread::sleep_for(std::chrono::milliseconds{100});
 }
 
 } // namespace
 
 digest claimed_cluster(const cluster_id& cluster) { return hash(label::backup, {as_bytes("cluster"), cluster.view()}); }
 
+digest read_lineage(const read_txn& txn, const cluster_id& cluster) {
+  const auto event = find_newest_event(txn, security_kind::restore);
+  const auto index = event ? event->key.index : log_index{};
+  const auto time = event ? event->event.time : wall_ms{};
+  return hash(label::backup, {as_bytes("lineage"), cluster.view(), big_endian(value(index)), big_endian(value(time))});
+}
+
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
+  wait_for_restore_event(data, encrypted_by);
   const auto has_record = [=](const s3::log_anchor& anchor) {
     const auto compare = [&](const read_txn& txn) { return holds_anchor(txn, anchor); };
     return ask_store(data, encrypted_by, compare).value_or(false);

@@ -11,6 +11,8 @@ namespace signet::storage {
 
 /// The field `cluster` of this cluster's claims.
 digest claimed_cluster(const cluster_id& cluster);
+/// Their field `lineage`. It comes from the newest restore event, which is replicated and never deleted.
+digest read_lineage(const read_txn& txn, const cluster_id& cluster);
 
 /// This call and the claimant's has_record open the store, so the process must not have it open at those times.
 /// not_found: the store has never run. configuration: it was restored and has not run since.

@@ -15,27 +15,6 @@ std::string owner_file(const digest& cluster, std::uint64_t epoch) {
   return owner_prefix(cluster) + std::to_string(epoch) + std::string{owner_suffix};
 }
 
-/// The epoch is 0 if there is no owner.
-result<s3::owner_record> read_directory_owner(const backup_target& directory, const digest& cluster) {
-  const auto prefix = owner_prefix(cluster);
-  const auto names = directory.list(prefix, owner_suffix);
-  if (!names)
-    return tl::make_unexpected(names.error());
-  std::uint64_t newest = 0;
-  for (const auto& name : *names)
-    if (const std::uint64_t epoch = std::strtoull(&name[prefix.size()], nullptr, 10);
-        name == owner_file(cluster, epoch))
-      newest = std::max(newest, epoch);
-  if (newest == 0)
-    return s3::owner_record{};
-  const auto name = owner_file(cluster, newest);
-  return directory.get(name)
-      .and_then([&](const bytes& text) { return s3::decode_claim(as_text(text), directory.url_of(name)); })
-      .map([&](const s3::claim& owner) {
-        return s3::owner_record{newest, owner};
-      });
-}
-
 status check_same_history(const backup_target& directory, const s3::claim& owner, const s3::claimant& who) {
   if (owner.lineage == who.self.lineage && who.has_record(owner.anchor))
     return {};
@@ -60,6 +39,26 @@ status add_directory_owner(const backup_target& directory, std::uint64_t epoch, 
 }
 
 } // namespace
+
+result<s3::owner_record> read_directory_owner(const backup_target& directory, const digest& cluster) {
+  const auto prefix = owner_prefix(cluster);
+  const auto names = directory.list(prefix, owner_suffix);
+  if (!names)
+    return tl::make_unexpected(names.error());
+  std::uint64_t newest = 0;
+  for (const auto& name : *names)
+    if (const std::uint64_t epoch = std::strtoull(&name[prefix.size()], nullptr, 10);
+        name == owner_file(cluster, epoch))
+      newest = std::max(newest, epoch);
+  if (newest == 0)
+    return s3::owner_record{};
+  const auto name = owner_file(cluster, newest);
+  return directory.get(name)
+      .and_then([&](const bytes& text) { return s3::decode_claim(as_text(text), directory.url_of(name)); })
+      .map([&](const s3::claim& owner) {
+        return s3::owner_record{newest, owner};
+      });
+}
 
 status check_directory_owner(const backup_options& how) {
   std::error_code absent;

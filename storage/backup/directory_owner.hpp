@@ -12,6 +12,8 @@
 
 namespace signet::storage {
 
+/// The epoch is 0 if there is no owner.
+result<s3::owner_record> read_directory_owner(const backup_target& directory, const digest& cluster);
 /// configuration: another copy of the cluster owns the directory of `how.file`. It opens the store that `how` names.
 status check_directory_owner(const backup_options& how);
 /// Fails unless `who` is the owner, or becomes it because there is none.

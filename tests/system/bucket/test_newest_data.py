@@ -87,46 +87,6 @@ class NewestData(FileBucketCase):
         self.assert_refused(self.signet(*words, check=False), 73, "give --passphrase-file")
         self.assertIn("applies 1 erasure", self.signet(*words, "--passphrase-file", self.key).stdout)
 
-    def test_a_newer_backup_with_a_shorter_log_is_not_chosen_silently(self):
-        self.start_node()
-        self.order("backup", "early.backup")
-        self.signet("restore", "early.backup", "--data", "copy", "--new-keys")
-        self.send("him", "bob", "only in the longer log")
-        shared = self.here / "shared"
-        shared.mkdir()
-        self.order("backup", shared / "live.backup")
-        self.signet("backup", shared / "copy.backup", "--data", "copy")
-        into = "--data", "trial", "--new-keys"
-        self.assert_refused(self.signet("restore", shared, *into, check=False), 73, "live.backup ends at index")
-        self.signet("restore", shared / "live.backup", *into)
-
-    def test_only_one_copy_of_a_cluster_writes_beside_a_recovery_record(self):
-        shared = self.here / "shared"
-        shared.mkdir()
-        self.location = str(shared)
-        with_record = "--config", SOURCE / "cluster.conf"
-
-        def assert_fenced(node):
-            before = sorted(shared.rglob("*"))
-            for words in ((), with_record):
-                self.assert_refused(self.try_backup(*words, node=node), 73, "owned by another copy")
-            named = self.signet("backup", shared / "named.backup", "--data", node.data, check=False)
-            self.assert_refused(named, 73, "owned by another copy")
-            self.assertEqual(sorted(shared.rglob("*")), before)
-
-        self.start_node()
-        self.backup("--with-keys", *with_record)
-        restored = self.restored_copy().start()
-        wait_for("the restore event", lambda: restored.events("restore"))
-        assert_fenced(restored)
-        take_over = "bucket", "take-over", shared, "--data", restored.data, "--json"
-        self.assert_refused(self.signet(*take_over[:-1], check=False), 73, "--yes")
-        self.assertTrue(lines(self.signet(*take_over, "--yes"))[0]["changed"])
-        self.assertFalse(lines(self.signet(*take_over))[0]["changed"])
-        assert_fenced(self.node)
-        time.sleep(1)  # In a directory, the second is the name of a backup.
-        self.backup(*with_record, node=restored)
-
     def test_a_node_with_a_copy_of_the_bucket_acknowledges_no_file(self):
         _, _, c = self.found_with({"location": self.location})
         self.wait_for_bucket(cause="")

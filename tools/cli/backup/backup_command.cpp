@@ -51,14 +51,15 @@ wall_ms choose_backup_time(const std::string& data) {
   return wall_ms{static_cast<std::uint64_t>(clock.asks ? std::max(clock.time_ms, clock.machine_ms) : clock.time_ms)};
 }
 
-/// In a directory every backup has the time as its name.
+/// In a directory every backup has the time as its name, or the next second that is free.
 fs::path place_of(const std::string& named, wall_ms now) {
   std::error_code ignored;
   if (!fs::is_directory(named, ignored))
     return named;
   auto time = utc_text(value(now)).substr(0, 19);
   std::erase(time, ':');
-  return fs::path(named) / ("signet-" + time + "Z.backup");
+  const auto file = fs::path(named) / ("signet-" + time + "Z.backup");
+  return fs::exists(file, ignored) ? place_of(named, wall_ms{value(now) + 1'000}) : file;
 }
 
 /// What a backup is locked with; nothing: it is in the clear. That of an encrypted node, which `own` opens, is so only if somebody says so.
@@ -156,6 +157,11 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
   const auto done = storage::take_backup(how);
   if (!done)
     return report(done.error(), common);
+  // After a takeover during the backup, it must not count or make the new owner's backups expire.
+  if (const auto owned = upload ? status{} : storage::check_directory_owner(how); !owned) {
+    ::unlink(how.file.c_str());
+    return report(owned.error(), common);
+  }
   const bool lacks_secret = check_lack_of_secret(how);
   if (done->files_missing > 0)
     return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, bucket_problem, common);
@@ -194,10 +200,10 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
   return exit_good;
 }
 
-bool has_present_nodes(const storage::listed_backup& backup, const storage::backup_options& how) {
-  const auto now = storage::ask_store(how.data, how.encrypted_by, storage::find_members);
+bool is_of_present_cluster(const storage::listed_backup& backup, const storage::backup_options& how) {
+  const auto now = storage::ask_store(how.data, how.encrypted_by, [&](const storage::read_txn& txn) { return storage::begin_manifest(txn, how); });
   const auto opened = storage::open_backup(backup, how.locked_with);
-  return now && *now && opened && opened->manifest().members == (*now)->members;
+  return now && *now && opened && opened->manifest().members == (*now)->members && opened->manifest().lineage == (*now)->lineage;
 }
 
 /// The age that status and metrics report comes from the log, which lacks a backup if the node was stopped or had no leader when it ended.
@@ -212,7 +218,7 @@ result<nlohmann::json> describe_recent_backup(const backup_flags& flags, const s
   return found.map([&](const std::optional<storage::listed_backup>& newest) {
     // The age of a backup from the future wraps around, so a new one is due.
     const auto age_s = newest ? std::max((now - value(newest->time)) / 1'000, static_cast<std::uint64_t>(said->backup->age_s)) : interval_s;
-    return age_s < interval_s && has_present_nodes(*newest, how) ? nlohmann::json{{"due_in_s", interval_s - age_s}, {"file", newest->url}} : nlohmann::json{};
+    return age_s < interval_s && is_of_present_cluster(*newest, how) ? nlohmann::json{{"due_in_s", interval_s - age_s}, {"file", newest->url}} : nlohmann::json{};
   });
 }
 

@@ -22,6 +22,7 @@ nlohmann::json manifest_json(const storage::backup_manifest& what) {
   return {{"cluster", what.cluster.hex()},
           {"node", what.node},
           {"time_ms", value(what.time)},
+          {"restored_ms", value(what.restored)},
           {"index", value(what.index)},
           {"head", what.head.hex()},
           {"term", value(what.term)},

@@ -1,28 +1,10 @@
 #include "tools/cli/backup/backup_source.hpp"
 
+#include "storage/backup/backup_history.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/unlocking.hpp"
 
 namespace signet::cli {
-namespace {
-
-/// A directory without a recovery record has no owner, and anybody can copy a backup file into one that has.
-status check_newest_is_longest(const std::string& directory, const storage::backup_manifest& newest) {
-  return storage::list_backups(directory).and_then([&](const std::vector<storage::listed_backup>& all) -> status {
-    for (auto each = all.rbegin(); each != all.rend(); ++each)
-      if (const auto other = storage::open_backup(*each, nullptr);
-          each->is_complete && other && other->manifest().index > newest.index)
-        return fail_explained(ec::configuration,
-                              "the newest backup in " + directory + " ends at index " + to_string(newest.index) +
-                                  ", but the older " + each->url + " ends at index " +
-                                  to_string(other->manifest().index) +
-                                  ". The cluster may have been restored in between, or two copies of it have written "
-                                  "there. Name the backup file that you want; signet backups lists them");
-    return {};
-  });
-}
-
-} // namespace
 
 result<operator_key> read_backup_key(const std::string& passphrase_file, const common_flags& common) {
   const auto file = passphrase_file.empty() ? key_file_of(common) : passphrase_file;
@@ -51,9 +33,6 @@ result<backup_source> open_backup_source(const std::string& location, const std:
   if (!chosen)
     return tl::make_unexpected(chosen.error());
   const auto local = storage::open_backup(*chosen, nullptr);
-  if (local && storage::is_backup_target(location))
-    if (const auto clear = check_newest_is_longest(location, local->manifest()); !clear)
-      return tl::make_unexpected(clear.error());
   const auto directory =
       local.and_then([&](const auto&) { return storage::backup_target::open(storage::location_of(*chosen)); });
   const bool has_record = directory && storage::has_recovery(*directory, local->manifest().cluster);
@@ -69,8 +48,11 @@ result<backup_source> open_backup_source(const std::string& location, const std:
                 backup.error().context + ". signet backups lists the other backups, of which you can name one");
   if (!backup)
     return tl::make_unexpected(backup.error());
-  backup_source out{std::move(*backup)};
+  backup_source out{chosen->url, std::move(*backup)};
   const auto& manifest = out.backup.manifest();
+  if (chosen->url != location)
+    if (const auto certain = storage::check_newest_continues_history(location, manifest, with); !certain)
+      return tl::make_unexpected(certain.error());
   auto record = key ? find_recovery_record(storage::location_of(*chosen), manifest.cluster, *key) : std::nullopt;
   if (!record)
     return tl::make_unexpected(record.error());

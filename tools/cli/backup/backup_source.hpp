@@ -14,6 +14,7 @@ result<std::optional<storage::recovery_record>>
 find_recovery_record(const std::string& location, const cluster_id& cluster, const operator_key& with);
 
 struct backup_source {
+  std::string url;
   storage::backup_reader backup; ///< unlocked
   std::optional<storage::recovery_record> record{};
   std::optional<storage::backup_reader> more_files{}; ///< if the backup was taken without files

@@ -28,6 +28,8 @@ void show_backup(const std::string& url, const storage::backup_manifest& manifes
             << "\n  node " << harmless(manifest.node) << " of cluster " << manifest.cluster.hex()
             << (manifest.lock.empty() ? ", not encrypted" : ", encrypted") << "\n  head " << head_text(manifest)
             << "\n";
+  if (manifest.restored != wall_ms{})
+    std::cout << "  taken of the cluster that was restored at " << utc_text(value(manifest.restored)) << "\n";
 }
 
 void show_record(const std::optional<storage::recovery_record>& record, const common_flags& common) {

@@ -120,6 +120,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
   if (common.json) {
     auto out = manifest_json(manifest);
     out.update({{"data", data},
+                {"file", done.url},
                 {"node", done.node},
                 {"link_key", done.link_key.hex()},
                 {"signatures", done.signatures},
@@ -130,7 +131,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(done.node) << " in " << data
             << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << done.signatures
-            << " signatures verified\n  head " << head_text(manifest) << "\n"
+            << " signatures verified\n  head " << head_text(manifest) << "\n  from " << harmless(done.url) << "\n"
             << "Messages accepted after the backup are not in this store. A client that still has them resends them "
                "when it next writes to the same recipient; "
                "see docs/reference/restore-effects.md.\n"

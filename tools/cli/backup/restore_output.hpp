@@ -15,6 +15,7 @@ struct restore_flags {
 };
 
 struct completed_restore {
+  std::string url;
   const storage::backup_manifest& manifest;
   std::string node;
   const key_folder& keys;

@@ -168,7 +168,8 @@ int restore_store(const restore_flags& flags, const backup_source& source, const
   if (auto published = left.and_then([&](const auto&) { return work->publish(); }); !published)
     return report(published.error(), common);
   return report_restore(flags,
-                        {.manifest = manifest,
+                        {.url = source.url,
+                         .manifest = manifest,
                          .node = work->node(),
                          .keys = folder,
                          .link_key = *link_key,
