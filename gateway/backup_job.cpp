@@ -15,7 +15,8 @@ std::vector<std::filesystem::file_time_type> modification_times(const gateway_ho
     std::error_code absent;
     out.push_back(std::filesystem::last_write_time(path, absent));
   };
-  for (const auto& each : {home.directory().parent_path(), home.directory(), home.removals()})
+  for (const auto& each :
+       {home.directory().parent_path(), home.directory(), home.directory() / "identities", home.removals()})
     add(each);
   for (const auto& name : home.account_names().value_or(std::vector<std::string>{})) {
     add(home.account_file(name));

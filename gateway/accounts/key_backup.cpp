@@ -40,6 +40,17 @@ status add_identity(backup_contents& to, const gateway_home& from, const fs::pat
   return add_directory(to, from, directory).and_then([&] { return add_directory(to, from, directory / "reading"); });
 }
 
+/// The inbox of a removed account remains, and adding the account again needs its keys.
+status add_removed_accounts(backup_contents& to, const gateway_home& from) {
+  return from.read_removals().and_then([&](const std::map<account_id, std::string>& removals) {
+    auto added = add_directory(to, from, from.removals());
+    for (const auto& [id, name] : removals)
+      if (added && is_account_name(name))
+        added = add_identity(to, from, from.directory() / "identities" / name);
+    return added;
+  });
+}
+
 /// Topics contain these names, so a restored gateway must know them too.
 status add_names(backup_contents& to, const client_core::home& from) {
   return from.read_aliases().map([&](const std::map<std::string, permalink>& aliases) {
@@ -69,7 +80,8 @@ status restore_names(const client_core::home& into, const std::map<std::string, 
 }
 
 /// Leaves out the accounts that this home has removed, and adds the names of the others.
-void prepare_accounts(const gateway_home& into, backup_contents& backup, restore_outcome& outcome) {
+void prepare_accounts(const gateway_home& into, const std::map<account_id, std::string>& removals,
+                      backup_contents& backup, restore_outcome& outcome) {
   for (const auto& [file, content] : backup.files) {
     if (!file.starts_with("accounts/"))
       continue;
@@ -80,8 +92,12 @@ void prepare_accounts(const gateway_home& into, backup_contents& backup, restore
     else if (account)
       backup.names.try_emplace(name, (*account)->settings.permalink);
   }
-  for (const auto& name : outcome.removed) {
+  for (const auto& name : outcome.removed)
     backup.files.erase("accounts/" + name + ".json");
+  // The operator may have deleted these keys to complete an erasure.
+  for (const auto& [id, name] : removals) {
+    if (backup.files.contains("accounts/" + name + ".json"))
+      continue;
     // "0" follows the slash.
     backup.files.erase(backup.files.lower_bound("identities/" + name + "/"),
                        backup.files.lower_bound("identities/" + name + "0"));
@@ -131,9 +147,7 @@ result<gathered_accounts> gather_accounts(const gateway_home& from) {
   for (const auto& each : {from.directory() / "clusters.json", from.key_file()})
     if (auto added = add_file(backup, from, each); !added && added.error().code != ec::not_found)
       return tl::make_unexpected(added.error());
-  if (auto added =
-          add_directory(backup, from, from.removals()).and_then([&] { return add_names(backup, from.owner()); });
-      !added)
+  if (auto added = add_removed_accounts(backup, from).and_then([&] { return add_names(backup, from.owner()); }); !added)
     return tl::make_unexpected(added.error());
   return gathered_accounts{to_json_text(backup), names->size()};
 }
@@ -147,8 +161,11 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
   auto backup = open_backup(source, with);
   if (const auto checked = backup.and_then([&](const auto& each) { return check_restorable(into, each); }); !checked)
     return tl::make_unexpected(checked.error());
+  const auto removals = into.read_removals();
+  if (!removals)
+    return tl::make_unexpected(removals.error());
   restore_outcome outcome;
-  prepare_accounts(into, *backup, outcome);
+  prepare_accounts(into, *removals, *backup, outcome);
   std::vector<new_file> identities, accounts;
   for (const auto& [name, encoded] : backup->files) {
     new_file each{into.directory() / name, from_base64url(encoded).value()};
@@ -160,10 +177,10 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
     else if (is_account)
       outcome.restored.push_back(each.path.stem().string());
     if (is_new)
-      (is_account ? accounts : identities).push_back(std::move(each));
+      (is_account || each.path.parent_path() == into.removals() ? accounts : identities).push_back(std::move(each));
   }
   std::ranges::sort(outcome.restored);
-  // An account appears after its identity.
+  // An account, or the record of its removal, appears after its identity.
   return create_files(into.directory(), identities)
       .and_then([&] { return create_files(into.directory(), accounts); })
       .and_then([&] { return restore_names(into.owner(), backup->names, outcome); })

@@ -3,6 +3,7 @@
 import base64
 import json
 import pathlib
+import shutil
 import socket
 import subprocess
 import sys
@@ -267,6 +268,30 @@ class Commands(GatewayTest):
         (again,) = restored.command("gateway", "restore", backup, "--passphrase-file", right)
         self.assertEqual(again["restored"], [])
         self.assertTrue(any(path.endswith("accounts/lamp.json") for path in again["kept"]), again)
+
+    def test_a_backup_has_the_keys_of_a_removed_account_until_they_are_deleted(self) -> None:
+        lamp = self.stopped.add_account("lamp", "--allow", "bob")
+        self.stopped.add_account("fan", "--allow", "bob")
+        self.stopped.command("gateway", "remove", "lamp")
+        self.gateway.send(lamp.permalink, "waiting", "--privacy", "required")
+        backup, key = self.spare.directory / "backup", self.spare.directory / "key"
+        self.spare.signet("encryption", "new-key", key)
+        self.stopped.command("gateway", "backup", backup, "--passphrase-file", key)
+
+        shutil.rmtree(keys := self.spare.home / "gateway/identities/lamp")
+        self.stopped.command("gateway", "restore", backup, "--passphrase-file", key)
+        self.assertFalse(keys.exists())
+
+        restored = ConfinedGateway(SpareHome(self.spare.directory / "elsewhere"), [self.node.url])
+        self.addCleanup(restored.shut_down)
+        self.assertEqual(
+            restored.command("gateway", "restore", backup, "--passphrase-file", key)[0]["restored"], ["fan"]
+        )
+        again = restored.add_account("lamp", "--allow", "bob")
+        self.assertEqual(again.permalink, lamp.permalink)
+        restored.start()
+        _, inbox = call(restored.url("/v1/inbox?wait=30"), again)
+        self.assertEqual([each["text"] for each in inbox["messages"]], ["waiting"])
 
     def test_run_refuses_invalid_options(self) -> None:
         for words, expected in (
