@@ -69,7 +69,7 @@ failure_rule rule_from_json(const json& value) {
   failure_rule out;
   out.outage = text_or(fields, "outage");
   out.retry_ms = fields.find_number("retry_ms").value_or(0);
-  if (const auto attempts = fields.find_number("attempts", 1, 100))
+  if (const auto attempts = fields.find_number("attempts", 0, UINT32_MAX))
     out.attempts = static_cast<std::uint32_t>(*attempts);
   out.pause = fields.find_bool("pause");
   fields.end();

@@ -190,6 +190,12 @@ BOOST_AUTO_TEST_CASE(an_error_is_one_line_of_bounded_length_and_nothing_else_cou
   BOOST_TEST(back.error->size() == error_bytes_max - error_bytes_max % 3);
 }
 
+BOOST_AUTO_TEST_CASE(a_handler_with_many_attempts_keeps_its_error) {
+  const auto result = read_result(R"({"id":7,"error":"its own","rule":{"attempts":1000}})", hello);
+  BOOST_TEST(result.error.value() == "its own");
+  BOOST_TEST(result.rule.attempts.value() == 1'000U);
+}
+
 BOOST_AUTO_TEST_CASE(a_line_tells_whose_result_it_is_even_if_the_rest_is_wrong) {
   BOOST_TEST(find_id(R"({"id":7,"nonsense)").value() == 7u);
   BOOST_TEST(find_id(R"({"send":[{"id":3}],"id":8})").value() == 8u);
