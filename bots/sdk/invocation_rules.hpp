@@ -10,8 +10,12 @@ inline constexpr std::string_view erased_call_sentence = "The call was erased.";
 inline constexpr std::string_view late_answer_error =
     "the actor has completed this call after the caller's deadline, and no handler has seen the answer; check the "
     "result, then drop this letter";
-/// The names of the timers that stand for callbacks begin with this.
-inline constexpr std::string_view callback_timer = "signet:callback ";
+/// The names of the timers that stand for callbacks begin with this. With 32 digits, they are longer than any other
+/// name that a program may use.
+inline constexpr std::string_view callback_timer = "signet:callback with the SHA-256 ";
+constexpr bool is_callback_expiry(std::string_view timer) {
+  return timer.starts_with(callback_timer) && timer.size() == timer_name_bytes_max + 1;
+}
 inline constexpr std::string_view unawaited_callback_error =
     "a callback was used, but its handler ended without waiting for that signal; check the result, then drop this "
     "letter";

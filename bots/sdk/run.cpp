@@ -37,7 +37,7 @@ void dispatch(const program::parts& program, const message_arrived& message, con
   call(own == program.messages.end() ? program.any_message : own->second, c);
 }
 void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
-  if (timer.name.starts_with(callback_timer) && timer.name.size() == callback_timer.size() + 32) // an expiry
+  if (is_callback_expiry(timer.name))
     return;
   const auto* hook = program.find_timer(timer.name);
   if (!hook) // set by another version of the bot: somebody must know that nobody acts on it

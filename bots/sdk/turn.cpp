@@ -1,6 +1,7 @@
 #include "actor_rules.hpp"
 #include "signet/turn.hpp"
 
+#include "invocation_rules.hpp"
 #include "json_fields.hpp"
 
 #include <algorithm>
@@ -46,7 +47,7 @@ std::optional<std::string> find_excess(const std::vector<timer_change>& timers) 
   for (const auto& timer : timers) {
     if (timer.name.empty())
       return "a timer without a name";
-    if (timer.name.size() > timer_name_bytes_max)
+    if (timer.name.size() > timer_name_bytes_max && !is_callback_expiry(timer.name))
       return beyond("bytes of a timer's name", timer.name.size(), timer_name_bytes_max);
     if (!is_utf8(timer.name))
       return "a timer's name that is not UTF-8";

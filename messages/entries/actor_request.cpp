@@ -10,7 +10,7 @@
 namespace signet {
 namespace {
 
-constexpr std::string_view callback_timer_prefix = "signet:callback ";
+constexpr std::string_view callback_timer_prefix = "signet:callback with the SHA-256 ";
 constexpr std::size_t callback_secret_bytes = 16, request_name_bytes_max = 128;
 
 bool is_request_line(std::string_view text, std::size_t bytes_max) {

@@ -1,6 +1,7 @@
 #include "messages/entries/entry_reader.hpp"
 
 #include "messages/entries/actor_codec.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "messages/entries/deletion_codec.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/identity.hpp"
@@ -34,7 +35,8 @@ bool is_part(const program_content& what) {
 bot_timer read_timer(field_reader& fields, schema::BotTimer::Reader in) {
   bot_timer out{fields.text(in.getName(), deadline_timer.size()), wall_ms{in.getDueMs()},
                 fields.data(in.getPayload(), bot_timer_payload_bytes_max)};
-  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || is_timer_of_node(out.name));
+  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || is_timer_of_node(out.name) ||
+                                                     is_callback_timer(out.name));
   return out;
 }
 

@@ -1,5 +1,6 @@
 #include "storage/tables/bot_rows.hpp"
 
+#include "messages/entries/actor_request.hpp"
 #include "storage/tables/row_codec.hpp"
 
 namespace signet::storage {
@@ -70,7 +71,7 @@ std::vector<bot_outside_call> outside_field(reader& in) {
 }
 
 bool is_timer_name(std::string_view name) {
-  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || is_timer_of_node(name));
+  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || is_timer_of_node(name) || is_callback_timer(name));
 }
 
 } // namespace

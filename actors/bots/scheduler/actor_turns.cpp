@@ -7,6 +7,7 @@
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "invocation_rules.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "schedule.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
@@ -421,6 +422,8 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
                                        const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
   if (result.journal && result.journal->resumable && !context.has_checkpoints)
     return "steps, signals, c.tell_many and groups of more than 100 need cluster feature level 4; finish the upgrade";
+  if (!context.has_checkpoints && std::ranges::any_of(result.timers, is_callback_timer, &bots::timer_change::name))
+    return "callbacks need cluster feature level 4; finish the upgrade";
   if (result.journal && !context.has_journals)
     return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
   turn.messages = static_cast<std::uint32_t>(result.messages.size());

@@ -3,6 +3,7 @@
 #include "actor_rules.hpp"
 #include "actors/bots/scheduler/scheduler_context.hpp"
 #include "actors/bots/records/turn_checkpoints.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "messages/envelope/canonical.hpp"
 
 #include <algorithm>
@@ -48,8 +49,8 @@ std::optional<std::string> judge_result(const bots::turn_result& result) {
   if (result.timers.size() > bots::turn_timers_max)
     return "it set " + std::to_string(result.timers.size()) + " timers; the limit is " + std::to_string(bots::turn_timers_max);
   for (const auto& timer : result.timers)
-    if (timer.name.empty() || !is_text(timer.name, bot_timer_name_bytes_max) || timer.payload.size() > bot_timer_payload_bytes_max ||
-        timer.due == wall_ms{})
+    if (timer.name.empty() || !is_text(timer.name, is_callback_timer(timer.name) ? timer.name.size() : bot_timer_name_bytes_max) ||
+        timer.payload.size() > bot_timer_payload_bytes_max || timer.due == wall_ms{})
       return "it set a timer whose name, payload or time is out of range";
   if (result.seals.size() > result.messages.size() + 1 ||
       std::any_of(result.seals.begin(), result.seals.end(), [&](auto seal) { return seal > result.messages.size(); }))

@@ -11,7 +11,7 @@ from .errors import LATE, Error, Lacking, Refused, describe
 from .invocation import Handler, Invocation
 from .journal import find_past
 from .outside import READ_ONLY
-from .protocol import CALLBACK_TIMER, HOUR_MS, Json
+from .protocol import HOUR_MS, Json, is_callback_timer
 from .serving import serve
 from .steps import Attempt
 from .witness import witness
@@ -88,7 +88,7 @@ class Kind:
     def _find_handler(self, request: Json) -> tuple[Handler, Json]:
         usual: Handler = _skip
         if "timer" in request:
-            if re.fullmatch(CALLBACK_TIMER + ".{32}", request["timer"]["name"]):  # a callback has expired
+            if is_callback_timer(request["timer"]["name"]):  # a callback has expired
                 return _skip, {}
             wanted = ["timer:" + request["timer"]["name"], "timer:"]
             usual = _raising(Error('this bot has no handler for that timer; declare one with on("timer:NAME")'))

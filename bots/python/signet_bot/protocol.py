@@ -9,7 +9,7 @@ from .errors import Error
 Json = dict[str, Any]
 
 CALL_TIMER = "signet:call"
-CALLBACK_TIMER = "signet:callback "
+CALLBACK_TIMER = "signet:callback with the SHA-256 "
 PROGRESS_CHARACTERS_MAX = 1024
 CONTRACT_OF_JOURNALS = 3
 HOUR_MS = 3_600_000
@@ -18,6 +18,11 @@ MEMBERS_MAX = 10_000  # of c.all, which starts them over several turns
 NO_DEADLINE = 2**53 - 1
 # The senders of the answers with which steps and signals resume a handler.
 STEP_SENDER, SIGNAL_SENDER = "signet:step/", "signet:signal/"
+
+
+def is_callback_timer(name: str) -> bool:
+    """These names are longer than any other that a program may use."""
+    return name[:-32] == CALLBACK_TIMER
 
 
 def read_bytes(fields: Json, text_field: str) -> bytes:

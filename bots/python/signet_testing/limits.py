@@ -6,6 +6,7 @@ import re
 from typing import Any
 
 import signet_bot
+from signet_bot.protocol import is_callback_timer
 
 from .records import Json
 
@@ -57,7 +58,11 @@ def find_excess(request: Json, result: Json) -> str | None:
             448 * KIB,
         ),
         ("timers changed in one turn", [len(timers)], 256),
-        ("bytes of a timer's name", [len(each["name"].encode()) for each in timers], 64),
+        (
+            "bytes of a timer's name",
+            [len(each["name"].encode()) for each in timers if not is_callback_timer(each["name"])],
+            64,
+        ),
         ("bytes of a timer's payload", [_size(each) for each in timers], 4 * KIB),
         ("reads in one turn", [len(request["ranges"])], 256),
         (

@@ -3,7 +3,7 @@ import type { Context, QueryContext } from './context.js'
 import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
 import { checkOptions } from './options.js'
-import { CALLBACK_TIMER, LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
+import { isCallbackTimer, LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
 import { checkName } from './table.js'
 
 /** A handler may be async. It answers a call with `c.reply`; returning a value instead fails the turn. */
@@ -137,7 +137,7 @@ export class Kind<State = unknown> {
       return routes.get(message.type) ?? routes.get('message') ?? { handler: () => reportUnhandled(message.type) }
     if (presence) return routes.get(presence.online ? 'online' : 'offline') ?? skip
     if (!timer) return routes.get('sealed') ?? skip
-    if (timer.name.slice(0, -32) === CALLBACK_TIMER) return skip // A callback has expired.
+    if (isCallbackTimer(timer.name)) return skip // A callback has expired.
     return (
       routes.get(`timer:${timer.name}`) ?? routes.get('timer:') ?? failWith('this bot has no handler for that timer')
     )

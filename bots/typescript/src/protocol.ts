@@ -2,7 +2,9 @@
 
 export const CONTRACT = 3
 export const DEADLINE_TIMER = 'signet:call'
-export const CALLBACK_TIMER = 'signet:callback '
+export const CALLBACK_TIMER = 'signet:callback with the SHA-256 '
+/** These names are longer than any other that a program may use. */
+export const isCallbackTimer = (name: string): boolean => name.slice(0, -32) === CALLBACK_TIMER
 export const AWAITS_GROUP = 'signet:wait'
 export const WAITS_MAX = 100
 /** Of c.all, which starts them over several turns. */

@@ -9,6 +9,7 @@ import unittest
 from test_python_workflows import start
 
 import signet_bot
+from signet_bot.protocol import CALLBACK_TIMER
 from signet_testing import World
 
 ORDERS = runpy.run_path(pathlib.Path(signet_bot.__file__).parents[1] / "examples/web_orders.py")["bot"]
@@ -54,7 +55,7 @@ class Clients(unittest.TestCase):
 
     def test_a_timer_that_only_begins_like_a_callback_reaches_its_handler(self):
         bot = signet_bot.Bot("subject")
-        bot.on("text")(lambda c: c.remind("signet:callback 7", 0))
+        bot.on("text")(lambda c: c.remind(CALLBACK_TIMER.ljust(64, "7"), 0))
         bot.on("timer:")(lambda c: c.reply("due"))
         alice = World(bot).user("alice")
         alice.sends("")

@@ -1,5 +1,6 @@
 // The node's side of c.run. The test decides when each attempt ends, and how.
 #include "handler_store.hpp"
+#include "invocation_rules.hpp"
 #include "tests/unit/bots/sdk_stage.hpp"
 
 namespace signet::testing {
@@ -286,6 +287,28 @@ BOOST_AUTO_TEST_CASE(a_step_needs_feature_level_4) {
   step_stage earlier{3};
   earlier.says(0, "a");
   BOOST_TEST(earlier.dead_letters().at(0).row.error.ends_with("finish the upgrade"));
+}
+
+BOOST_AUTO_TEST_CASE(only_a_timer_name_that_earlier_releases_refuse_is_a_callback) {
+  const auto set_timer = [](std::uint32_t level, std::size_t name_bytes) {
+    step_stage s{level};
+    std::string name{bots::callback_timer}, seen;
+    name.resize(name_bytes, '0');
+    s.program = [&](const bots::turn_request& request) {
+      bots::turn_result out;
+      out.id = request.id;
+      if (request.number == 1)
+        out.timers.push_back({name, wall_ms{1}, {}});
+      else
+        seen = "fired";
+      return out;
+    };
+    s.says(0, "a", 1'000);
+    return s.dead_letters().empty() ? seen : s.dead_letters().at(0).row.error;
+  };
+  BOOST_TEST(set_timer(4, bots::timer_name_bytes_max) == "fired");
+  BOOST_TEST(set_timer(4, bots::timer_name_bytes_max + 1) == "");
+  BOOST_TEST(set_timer(3, bots::timer_name_bytes_max + 1).ends_with("finish the upgrade"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

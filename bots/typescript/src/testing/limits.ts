@@ -1,7 +1,7 @@
 // The limits of bots/sdk/signet/turn.hpp.
 import { readContent } from '../bytes.js'
 import { RECORDED_BYTES_MAX, recordedBytes } from '../outside.js'
-import type { Content, Row, TurnRequest, TurnResult } from '../protocol.js'
+import { isCallbackTimer, type Content, type Row, type TurnRequest, type TurnResult } from '../protocol.js'
 
 export const KIB = 1024
 
@@ -37,7 +37,7 @@ export function findExcess({ ranges = [] }: TurnRequest, result: TurnResult): st
     ['bytes of a key with the name before it', keys.map((key) => bytesOf(key)), 250],
     ['bytes of mail and changed rows in one turn', [mailAndRows], 448 * KIB],
     ['timers changed in one turn', [timers.length], 256],
-    ["bytes of a timer's name", timers.map((timer) => bytesOf(timer.name)), 64],
+    ["bytes of a timer's name", timers.map(({ name }) => (isCallbackTimer(name) ? 0 : bytesOf(name))), 64],
     ["bytes of a timer's payload", timers.map(sizeOf), 4 * KIB],
     ['reads in one turn', [ranges.length], 256],
     ['bytes of rows read in one turn', [sum(ranges, (range) => sum(range.rows, rowSize))], 768 * KIB]
