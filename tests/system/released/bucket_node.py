@@ -2,7 +2,7 @@
 import pathlib
 import shutil
 
-from installation import Installation, Json
+from installation import SOURCE, Installation, Json
 from fake_s3 import FakeS3
 from processes import wait_for
 from s3_protocol import KEY_ID, SECRET, Bucket
@@ -28,7 +28,14 @@ def upload_objects(node: Installation, bucket: Bucket) -> None:
         bucket.request("PUT", str(each.relative_to(objects)), body=each.read_bytes())
 
 
-def write_bucket(into: pathlib.Path) -> Json:
+def write_recovery_directory(node: Installation, directory: pathlib.Path) -> None:
+    directory.mkdir(parents=True)
+    lines = (SOURCE / "cluster.conf").read_text().splitlines(keepends=True)
+    (node.directory / "short.conf").write_text("".join(line for line in lines if not line.startswith("#")))
+    node.order("backup", directory, "--passphrase-file", "key", "--config", "short.conf")
+
+
+def write_bucket(into: pathlib.Path, level: int) -> Json:
     """Returns the state hashes of the store and of the backup."""
     with FakeS3() as server:
         node, bucket = new_node(server)
@@ -42,6 +49,8 @@ def write_bucket(into: pathlib.Path) -> Json:
             node.signet("encryption", "new-key", "key")
             node.order("backup", LOCATION, "--passphrase-file", "key", "--with-keys")
             node.order("archive", LOCATION, "--passphrase-file", "key")
+            if level >= 4:
+                write_recovery_directory(node, into / "backups")
             wait_for("an empty cache", lambda: not any(node.data.glob("files/*")))
             node.stop()
             node.signet("restore", LOCATION, "--data", "restored", "--passphrase-file", "key")

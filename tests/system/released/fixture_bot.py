@@ -60,6 +60,23 @@ def fail_between_effects(c: Any) -> None:
     c.reply(f"effects {first} and {second}")
 
 
+@bot.actor_kind("approval").on("text")
+async def wait_for_callback(c: Any) -> None:
+    recorded = await c.run("first", lambda key: c.config("phase"))
+    c.reply(c.callback("Decide", NINETY_YEARS_MS))
+    c.reply(f"{recorded} {await c.signal('Decide')}")
+
+
+@bot.actor_kind("shipment").on("text")
+async def fail_in_step(c: Any) -> None:
+    def ship(key: str) -> str:
+        if c.config("phase") == "before":
+            raise signet_bot.Error(f"key {key}")
+        return key
+
+    c.reply(await c.run("ship", ship, attempts=1000))
+
+
 @clock.on("text")
 def set_schedules(c: Any) -> None:
     c.state = {"person": c.user, "ticks": 0}
@@ -75,6 +92,10 @@ def tick(c: Any) -> None:
     if c.state["ticks"] == 2:
         c.cancel("tick")
         c.send(c.state["person"], "ticked twice")
+
+
+if hasattr(signet_bot.Context, "callback"):  # since 0.4.0
+    bot.actor_kind("events", open_to_clients=["text"]).on("text")(lambda c: c.send(c.text, "hooked"))
 
 
 if __name__ == "__main__":

@@ -23,6 +23,9 @@ class ReleasedBots(unittest.TestCase):
                     self.check_schedules(node)
                     self.check_copies(node, release.record["post_index"])
                     wait_for("the end of the erasure", lambda: count_marks(node.data, b"being erased") == 0)
+                if release.level >= 4:
+                    node.order("actor", "resume", "counter", "shipment/1")
+                    self.assertEqual(node.next_message("carol"), release.record["step_key"])
                 node.stop()
                 node.verified("data")
 

@@ -15,6 +15,13 @@ class ReleasedBucket(unittest.TestCase):
                     upload_objects(node, bucket)
                     self.check_backup(node, release.record["bucket_state_hashes"])
                     self.check_file(node)
+                    if release.level >= 4:
+                        self.check_recovery_directory(node)
+
+    def check_recovery_directory(self, node: Installation) -> None:
+        listed = node.signet("backups", "backups", "--verify", "--passphrase-file", "key").stdout
+        self.assertIn("restores: cluster.conf, ", listed)
+        self.assertFalse(node.order("bucket", "take-over", "backups")[0]["changed"])
 
     def check_backup(self, node: Installation, recorded: dict[str, str]) -> None:
         node.signet("verify", LOCATION, "--key-file", "key")

@@ -2,6 +2,7 @@
 import unittest
 
 from installation import Installation, Release, releases
+from write_node import PUSH_VARIABLES
 
 CONTACTS = "me.contacts.map((each) => each.name)"
 HISTORY = f"""
@@ -16,7 +17,10 @@ class ReleasedClients(unittest.TestCase):
     def test_the_clients_continue(self) -> None:
         for release in releases(from_level=2):
             with self.subTest(release.name), Installation().unpack(release) as node:
+                node.variables |= PUSH_VARIABLES
                 node.start()
+                if release.level >= 4:  # browsers accept pushes only under the key with which they have subscribed
+                    self.assertEqual(node.run_app({"store": "app"}, "return me.pushKey()"), release.record["push_key"])
                 self.check_private_messages(node)
                 self.check_outbox(node)
                 self.assertIn("banned", self.refusal_of(node, "banned"))

@@ -8,7 +8,7 @@ from talking import lines
 
 GUIDE = 'See "Frozen formats" in docs/extending.md.'
 # The numbers that have changed since a release. The fixture of the next release freezes them.
-CHANGED_SINCE = {"0.3.0": {"gateway store": [2]}}
+CHANGED_SINCE: dict[str, dict[str, list[int]]] = {}
 
 
 def read_contents(release: Release) -> tuple[set[str], dict[str, int]]:

@@ -34,6 +34,17 @@ class ReleasedGateway(unittest.TestCase):
                 with running_gateway(node) as gateway:
                     self.repeat_requests(gateway, account_of(release))
                     self.assertEqual(node.inbox("frank", 4), ["not released", "not confirmed", "new", "delayed will"])
+                    if release.level >= 4:
+                        self.check_urls(node, gateway, release)
+                        self.assertEqual(gateway.command("gateway", "refused", "sensor")[0]["text"], "set aside")
+                        self.assertIn(release.record["gateway_key"], str(node.order("member", "gateways")))
+
+    def check_urls(self, node: Installation, gateway: Gateway, release: Release) -> None:
+        node.order("bot", "config", "counter", "phase=after")
+        Client(gateway).request("POST", release.record["callback"], b'"approved"')
+        self.assertEqual(node.next_message("carol"), "before approved")
+        Client(gateway).request("POST", release.record["hook"], node.permalink("carol").encode(), status=None)
+        self.assertEqual(node.next_message("carol"), "hooked")
 
     def repeat_requests(self, gateway: Gateway, account: Account) -> None:
         repeat = Client(gateway, account).request(*REQUEST_WITH_KEY)
@@ -54,7 +65,8 @@ class ReleasedGateway(unittest.TestCase):
                 with running_gateway(node) as gateway:
                     client = Client(gateway, account_of(release))
                     inbox = client.request("GET", "/v1/inbox?wait=30").json["messages"]
-                    self.assertEqual(texts(inbox), ["for the device"])
+                    # Those acknowledgements were only in the gateway's store.
+                    self.assertEqual([each for each in texts(inbox) if each != "acknowledged"], ["for the device"])
                     client.request("POST", "/v1/messages/frank", b"new")
                     self.assertEqual(node.inbox("frank", 2), ["not released", "new"])
 

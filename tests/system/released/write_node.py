@@ -4,6 +4,7 @@ Alice and Bob are as in the fixture of 0.1.0. Carol, Dave and Erin use what late
 """
 import ast
 import pathlib
+import re
 import shutil
 import subprocess
 import zipfile
@@ -14,6 +15,7 @@ from lmdb_tables import read_tables
 from processes import wait_for
 
 FILE = bytes(range(256)) * 4
+PUSH_VARIABLES = {"SIGNET_PUSH_HOSTS": "push.invalid", "SIGNET_PUSH_CONTACT": "mailto:operator@example.org"}
 
 
 def write_messages(node: Installation) -> None:
@@ -119,14 +121,30 @@ def write_invocations(node: Installation) -> Json:
     node.ask("carol", "counter", "clock 1")
     node.order("actor", "stop", "counter", "clock/1")
     node.send("carol", "counter", "payment 1")
-    wait_for("the failed effect", lambda: count_failed_effects(node))
+    wait_for("the failed effect", lambda: "the service second is unavailable" in node.words())
     node.order("actor", "stop", "counter", "payment/1")
     return post
 
 
-def count_failed_effects(node: Installation) -> int:
-    turns = [turn for record in node.log() for turn in (record.get("entry") or {}).get("turns", ())]
-    return sum(turn["outcome"] == "failed" and turn["outside_calls"] > 0 for turn in turns)
+def write_steps(node: Installation) -> Json:
+    """Returns the URL of an open callback, and the idempotency key of a failing step."""
+    node.order("bot", "config", "counter", "callback_url=/callbacks/sensor/counter")
+    callback = node.ask("carol", "counter", "approval 1")
+    node.send("carol", "counter", "shipment 1")
+    failure = wait_for("the failed step", lambda: re.search(r"key (\w{32})", str(node.order("invocation", "list"))))
+    node.order("actor", "stop", "counter", "shipment/1")
+    return {"callback": callback, "step_key": failure[1]}
+
+
+def write_push_subscription(node: Installation) -> str:
+    """Returns the cluster's push key. Nobody writes to this device, so no push is sent."""
+    program = """
+        const { createECDH, randomBytes } = await import('node:crypto')
+        const keys = { p256dh: createECDH('prime256v1').generateKeys('base64url'), auth: randomBytes(16).toString('base64') }
+        await me.setPush({ endpoint: `https://${given[0]}/device`, keys })
+        return me.pushKey()
+    """
+    return node.run_app({"store": "subscriber"}, program, PUSH_VARIABLES["SIGNET_PUSH_HOSTS"])
 
 
 def write_archive(node: Installation) -> None:

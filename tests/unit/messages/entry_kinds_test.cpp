@@ -26,7 +26,7 @@ BOOST_AUTO_TEST_CASE(the_table_lists_every_member_of_the_schema_in_its_order) {
 }
 
 BOOST_AUTO_TEST_CASE(the_kinds_of_released_feature_levels_are_frozen) {
-  constexpr std::size_t kinds_up_to_level[] = {18, 25, 29};
+  constexpr std::size_t kinds_up_to_level[] = {18, 25, 29, 31};
   constexpr std::size_t released_level = std::size(kinds_up_to_level);
   std::size_t number = 0;
   for (std::size_t level = 1; level <= released_level; ++level)
