@@ -136,7 +136,7 @@ test('an eviction is reported although a write never ends', { skip: isFirefox },
     () =>
       new Promise((resolve) => {
         for (const handler of ['oncomplete', 'onabort'])
-          Object.defineProperty(IDBTransaction.prototype, handler, { set: () => resolve() })
+          Object.defineProperty(IDBTransaction.prototype, handler, { set: resolve.bind(null, null) })
         me.profile = 'changed'
       })
   )
