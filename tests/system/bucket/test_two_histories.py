@@ -11,8 +11,10 @@ class TwoHistories(FileBucketCase):
         self.open_bucket()
 
     def use_directory(self):
-        (self.here / "shared").mkdir()
-        self.location = str(self.here / "shared")
+        shared = self.here / "shared"
+        shared.mkdir()
+        self.location = str(shared)
+        return shared
 
     def try_restore(self, source=""):
         into = "--data", self.new_node().data, "--new-keys", "--passphrase-file", self.key
@@ -60,8 +62,7 @@ class TwoHistories(FileBucketCase):
         self.order("backup", "early.backup")
         self.signet("restore", "early.backup", "--data", "copy", "--new-keys")
         self.send("him", "bob", "only in the longer log")
-        shared = self.here / "shared"
-        shared.mkdir()
+        shared = self.use_directory()
         self.order("backup", shared / "live.backup")
         self.signet("backup", shared / "copy.backup", "--data", "copy")
         into = "--data", "trial", "--new-keys"
@@ -69,9 +70,7 @@ class TwoHistories(FileBucketCase):
         self.signet("restore", shared / "live.backup", *into)
 
     def test_only_one_copy_of_a_cluster_writes_beside_a_recovery_record(self):
-        shared = self.here / "shared"
-        shared.mkdir()
-        self.location = str(shared)
+        shared = self.use_directory()
         with_record = "--config", SOURCE / "cluster.conf"
 
         def assert_fenced(node):
