@@ -111,15 +111,17 @@ private:
       return closed ? fail(ec::not_authorized, *closed) : result<std::string>{request.actor};
     }
     const auto callback = parse_callback_token(request.callback);
-    const auto actor = callback && find_callback(*callback) ? context_.reads.actor_named(callback->actor) : "";
+    const auto timer = callback ? find_callback(*callback) : std::nullopt;
+    const bool is_in_time = timer && context_.reads.arrival_of(turn_.cause) < timer->due;
+    const auto actor = callback && is_in_time ? context_.reads.actor_named(callback->actor) : "";
     return actor.empty() ? fail(ec::not_found, std::string{closed_callback_sentence}) : result<std::string>{actor};
   }
 
-  /// Its timer, if that had not expired when the cause of this turn arrived.
+  /// Its timer, unless the callback has been used.
   std::optional<bot_cause> find_callback(const callback_address& which) {
     const auto timers = context_.reads.timers_of(which.actor, bots::no_deadline);
     const auto found = std::ranges::find(timers, which.timer, &bot_reads::due::name);
-    if (found == timers.end() || found->at <= context_.reads.arrival_of(turn_.cause))
+    if (found == timers.end())
       return std::nullopt;
     const auto cause = cause_of_timer(found->name, found->at);
     return queue_.has_handled(which.actor, cause) ? std::nullopt : std::optional{cause};
@@ -154,6 +156,14 @@ bool is_call_of_client(std::uint64_t call) { return call / client_call_bit == 1;
 
 bool is_callback_of_other_invocation(const cause_content& signal, std::uint64_t invocation) {
   return !signal.callback.empty() && signal.callback != std::to_string(invocation);
+}
+
+std::optional<std::string> find_answered_callback(const cause_content& content) {
+  const auto* message = std::get_if<bots::message_arrived>(&content.what);
+  if (message == nullptr || !is_actor_request(*message))
+    return std::nullopt;
+  const auto callback = parse_callback_token(parse_actor_request(message->body).value_or(actor_request{}).callback);
+  return callback ? std::optional{callback->timer} : std::nullopt;
 }
 
 std::optional<trace_context> find_traceparent(const bots::message_arrived& message) {

@@ -21,5 +21,7 @@ bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in
 
 /// No wait may take such a signal. Its `callback` is the id of the invocation that has created the URL.
 bool is_callback_of_other_invocation(const cause_content& signal, std::uint64_t invocation);
+/// If the cause is a client's answer to a callback URL: the name of that callback's timer.
+std::optional<std::string> find_answered_callback(const cause_content& content);
 
 } // namespace signet

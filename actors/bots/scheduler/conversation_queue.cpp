@@ -5,6 +5,7 @@
 #include "actors/bots/scheduler/recurring_timers.hpp"
 #include "actors/bots/scheduler/signals.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "storage/views/bots.hpp"
 
 #include <algorithm>
@@ -56,6 +57,8 @@ void conversation_queue::forget() {
   unwritten_.clear();
   finder_.clear();
   retries_.clear();
+  callbacks_.clear();
+  deferred_timeouts_.clear();
   steps_.clear();
   cache_.clear();
 }
@@ -178,16 +181,19 @@ std::optional<bot_cause> conversation_queue::find_outcome_before_cancellation(co
   const auto& next = what.tasks.front();
   if (what.party.status.killed != 0 || !context_.has_checkpoints)
     return std::nullopt;
-  if (next.timer == cancel_timer) // it is found before all other timers
-    for (const auto& each : context_.reads.timers_of(user, bots::no_deadline))
-      if (is_step_outcome(each.name))
-        steps_.add(user, each.name, each.at);
-  auto outcome = steps_.next_outcome(user, what);
-  if (!outcome || next.timer == cancel_timer)
-    return outcome;
-  const auto content = context_.reads.content_of(user, next, false);
-  const auto* mail = std::get_if<bots::actor_mail>(&content.what);
-  return mail != nullptr && mail->cancels ? outcome : std::nullopt;
+  // cancel_timer is found before all other timers, and mail can be found before a backlog of them.
+  const bool may_be_unread = next.timer == cancel_timer || finder_.has_unread_timers(kind_of(what.party.actor));
+  if (!may_be_unread && !steps_.next_outcome(user, what))
+    return std::nullopt;
+  if (next.timer != cancel_timer) {
+    const auto content = context_.reads.content_of(user, next, false);
+    if (const auto* mail = std::get_if<bots::actor_mail>(&content.what); mail == nullptr || !mail->cancels)
+      return std::nullopt;
+  }
+  for (const auto& each : context_.reads.timers_of(user, bots::no_deadline))
+    if (is_step_outcome(each.name))
+      steps_.add(user, each.name, each.at);
+  return steps_.next_outcome(user, what);
 }
 
 /// Answers and cancellations come first, and the deadline comes last.
@@ -200,6 +206,24 @@ std::optional<bot_cause> conversation_queue::find_resumption(const permalink& us
   return outcome ? outcome : find_signal(context_, *this, user, what);
 }
 
+/// True if the next turn would be a timeout that overtakes the answer to a callback. Each commit checks this again.
+bool conversation_queue::defer_timeout(const permalink& user, loaded_conversation& what) {
+  if (what.resumption || what.is_bound() || what.tasks.front().timer != deadline_timer || !what.party.calling ||
+      bots::signals_in(*what.party.calling).empty())
+    return false;
+  for (const auto& timer : context_.reads.timers_of(user, bots::no_deadline)) {
+    if (!is_callback_timer(timer.name))
+      continue;
+    if (callbacks_.has_answer(timer)) {
+      deferred_timeouts_.insert(user);
+      return true;
+    }
+    what.party.answered = true; // an answer may just have moved from the inbox to the mailbox
+  }
+  tasks_.refill(user, what, false);
+  return false;
+}
+
 /// Whether it would soon be loaded again, or has too much to read again each time.
 bool conversation_queue::is_worth_keeping(const permalink& user, const loaded_conversation& blocked) const {
   return std::max(blocked.timers.size(), blocked.cursors.signal.skipped) > context_.rules.tasks_read ||
@@ -209,7 +233,7 @@ bool conversation_queue::is_worth_keeping(const permalink& user, const loaded_co
 void conversation_queue::enqueue(const permalink& user, loaded_conversation& what) {
   tasks_.refill(user, what, finder_.recover_unread_tasks(what));
   what.resumption = find_resumption(user, what);
-  if (!what.may_run(context_))
+  if (!what.may_run(context_) || defer_timeout(user, what))
     return;
   what.state.enqueue();
   if (!what.is_isolated())
@@ -334,7 +358,8 @@ void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
 }
 
 void conversation_queue::written(std::size_t count) {
-  std::vector<permalink> users;
+  std::vector<permalink> users{deferred_timeouts_.begin(), deferred_timeouts_.end()};
+  deferred_timeouts_.clear();
   for (; count > 0; --count) {
     const auto durable = unwritten_.pop();
     const auto& turn = durable.turn;

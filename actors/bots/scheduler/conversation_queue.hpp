@@ -14,6 +14,7 @@
 #include "actors/bots/scheduler/due_steps.hpp"
 #include "actors/bots/scheduler/handler_cache.hpp"
 #include "actors/bots/scheduler/loop_detector.hpp"
+#include "actors/bots/scheduler/queued_callbacks.hpp"
 #include "actors/bots/scheduler/retry_schedule.hpp"
 #include "actors/bots/scheduler/task_reader.hpp"
 #include "actors/bots/scheduler/work_finder.hpp"
@@ -101,6 +102,7 @@ private:
   void reset_steps();
   std::optional<bot_cause> find_resumption(const permalink& user, loaded_conversation& what);
   std::optional<bot_cause> find_outcome_before_cancellation(const permalink& user, const loaded_conversation& what);
+  bool defer_timeout(const permalink& user, loaded_conversation& what);
   bool is_worth_keeping(const permalink& user, const loaded_conversation& blocked) const;
 
   scheduler_context& context_;
@@ -110,6 +112,7 @@ private:
   std::deque<turn_in_progress> unfinished_, isolated_unfinished_;
   std::unordered_map<permalink, turn_in_progress, id_hash>
       awaiting_commit_; // they run again when their checkpoints are durable
+  std::unordered_set<permalink, id_hash> deferred_timeouts_;
   std::uint64_t last_id_ = 0;
 
   unwritten_turns unwritten_{context_};
@@ -118,6 +121,7 @@ private:
   retry_schedule retries_{context_};
   loop_detector loops_{context_};
   due_steps steps_;
+  queued_callbacks callbacks_{context_};
   handler_cache cache_{context_};
 };
 

@@ -135,15 +135,30 @@ class Actors(GatewayTest):
         wait_for("the signal", lambda: self.state("retried") == "own")
         self.order("replay", "--bot", "desk", "--actor", "job/retried")
 
-    def test_a_callback_that_is_accepted_wins_over_an_overdue_timeout(self):
-        path = self.ask("overdue", "deadline")
-        self.order("actor", "stop", "desk", "job/overdue")
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            answer = pool.submit(self.stranger.request, "POST", path, b'"in time"', status=None)
-            time.sleep(3)
-            self.order("actor", "resume", "desk", "job/overdue")
-        if answer.result().status == 200:  # On a slow machine, the timeout can precede the stop.
-            wait_for("the signal", lambda: self.state("overdue") == "in time")
+    def answer_during(self, name, pause, resume):
+        """Answers a callback during a pause that outlasts both its URL and its wait."""
+        for seconds in 3, 12, 48:  # On a slow machine, the URL can expire before it is used.
+            key = f"{name}{seconds}"
+            path = self.ask(key, f"deadline {seconds * 1000}")
+            self.order(*pause.format(key).split())
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                answer = pool.submit(self.stranger.request, "POST", path, b'"in time"', status=None)
+                time.sleep(seconds)
+                self.order(*resume.format(key).split())
+            if answer.result().status != 410:
+                break
+        self.assertIn(answer.result().status, (200, 202))
+        wait_for("the signal", lambda: self.state(key) == "in time")
+
+    def test_a_callback_wins_over_an_overdue_timeout_of_a_stopped_actor(self):
+        self.answer_during("stopped", "actor stop desk job/{}", "actor resume desk job/{}")
+
+    def test_a_callback_wins_over_an_overdue_timeout_of_a_paused_bot(self):
+        self.answer_during("paused", "bot pause desk", "bot resume desk")
+
+    def test_a_wait_times_out_if_its_callback_is_not_used(self):
+        self.ask("unused", "deadline 100")
+        wait_for("its end", lambda: not self.order("invocation", "list", "--search", "unused")[0]["invocations"])
 
     def test_a_delayed_request_has_its_arrival_time_and_its_refusal_is_logged(self):
         self.order("bot", "pause", "desk")

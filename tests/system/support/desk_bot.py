@@ -52,9 +52,10 @@ async def work(c):
         c.reply(c.callback("Decide", int((c.text.split()[1:] or [HOUR_MS])[0])))
         c.state = await c.signal("Go" if c.text.endswith("Go") else "Decide")
         return
-    elif c.text == "deadline":
-        c.reply(c.callback("Decide"))
-        c.state = await c.timeout(c.signal("Decide"), 3000)
+    elif c.text.startswith("deadline"):
+        limit_ms = int(c.text.split()[1])
+        c.reply(c.callback("Decide", limit_ms))
+        c.state = await c.timeout(c.signal("Decide"), limit_ms)
         return
     elif c.text == "batch":
         await count_finished_steps(c)
