@@ -14,7 +14,8 @@ def post(c: Context, path: str, booking: str, key: str) -> None:
             urllib.request.Request(url, booking.encode(), {"Idempotency-Key": key}), timeout=30
         ).close()
     except urllib.error.HTTPError as error:
-        raise CallFailed(error.read().decode()) if error.code == 409 else error
+        is_sold_out = error.code == 409 and path.startswith("/book/")  # an undo is always retried
+        raise CallFailed(error.read().decode()) if is_sold_out else error
 
 
 @bot.on("text")

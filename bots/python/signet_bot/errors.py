@@ -27,6 +27,8 @@ class CallFailed(Exception):
     A handler that does not catch it refuses its input with the same sentence.
     """
 
+    _abandoned_step: str | None = None  # kept here too, because a finally block can await more steps
+
     def __init__(self, sentence: str, late: bool = False, cancelled: bool = False) -> None:
         super().__init__(sentence)
         self.late, self.cancelled = late, cancelled

@@ -80,8 +80,8 @@ class Invocation:
             self._check_earlier_states()
             self._check_returned_value(self._handler)
         except (Refused, CallFailed) as why:
-            if isinstance(why, CallFailed) and self.c._abandoned_step is not None:
-                raise Error(f'the step "{self.c._abandoned_step}" {ABANDONED}') from None
+            if isinstance(why, CallFailed) and (step := why._abandoned_step or self.c._abandoned_step) is not None:
+                raise Error(f'the step "{step}" {ABANDONED}') from None
             self._has_refused = True
             self._warn_about_tells()
             self.undo()

@@ -1,12 +1,14 @@
 """Checks the function that a handler passes to c.run, and binds its variables."""
 from __future__ import annotations
 
+import functools
 import types
 from typing import Any, Callable
 
 from .errors import Error, frame_of_caller, place_of_caller
 
 HAS_STAR_ARGUMENTS = 0x04  # inspect.CO_VARARGS, without the cost of that import
+Variable = tuple[str, str]  # its source file and its name
 
 
 def check_takes_key(function: Callable[..., Any]) -> None:
@@ -22,41 +24,83 @@ def check_takes_key(function: Callable[..., Any]) -> None:
 def bind_variables(function: Callable[[str], Any]) -> Callable[[str], Any]:
     """Gives a closure, and the local functions that it uses, the values that the handler's variables have now.
 
-    Otherwise all steps from one loop would see its last value.
+    Otherwise all steps from one loop would see its last value. Decorators and functools.partial are followed.
     """
-    return _bind(function, _variables_of_handler(), {}) if _is_closure(function) else function
+    return _Binder(_variables_of_handler()).bind(function) if _parts_of(function) else function
 
 
-def _is_closure(value: object) -> bool:
-    return isinstance(value, types.FunctionType) and bool(value.__closure__)
-
-
-def _bind(function: Any, names: set[str], copies: dict[int, types.CellType]) -> Any:
-    cells = tuple(
-        _copy_cell(cell, names, copies) if name in names else cell
-        for name, cell in zip(function.__code__.co_freevars, function.__closure__)
-    )
-    bound = types.FunctionType(function.__code__, function.__globals__, function.__name__, function.__defaults__, cells)
-    bound.__kwdefaults__, bound.__dict__ = function.__kwdefaults__, function.__dict__
-    return bound
-
-
-def _variables_of_handler() -> set[str]:
+def _variables_of_handler() -> set[Variable]:
     """Those that closures can capture, in the frames between c.run and the part of the SDK that runs the handler."""
-    names: set[str] = set()
+    names: set[Variable] = set()
     frame: types.FrameType | None = frame_of_caller()
     while frame and frame.f_globals.get("__package__") != __package__:
-        names.update(frame.f_code.co_cellvars)
+        names.update((frame.f_code.co_filename, name) for name in frame.f_code.co_cellvars)
         frame = frame.f_back
     return names
 
 
-def _copy_cell(cell: types.CellType, names: set[str], copies: dict[int, types.CellType]) -> types.CellType:
-    if id(cell) not in copies:
+def _captured_by(function: types.FunctionType) -> list[Variable]:
+    return [(function.__code__.co_filename, name) for name in function.__code__.co_freevars]
+
+
+def _parts_of(value: Any) -> list[Any]:
+    """What a callable has captured, or the content of a cell."""
+    kind = type(value)  # isinstance would run the code of a lazy proxy
+    if kind is types.CellType:
         try:
-            copy = copies[id(cell)] = types.CellType(cell.cell_contents)
+            return [value.cell_contents]
         except ValueError:  # the variable has no value yet
-            return cell
-        if _is_closure(copy.cell_contents):
-            copy.cell_contents = _bind(copy.cell_contents, names, copies)
-    return copies[id(cell)]
+            return []
+    if kind is types.FunctionType:
+        return [*(value.__closure__ or ()), *(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
+    if kind is functools.partial:
+        return [value.func, *value.args, *value.keywords.values()]
+    if callable(value) and kind.__new__ is object.__new__ and not getattr(kind, "__slots__", ()):
+        return list(getattr(value, "__dict__", {}).values())
+    return []
+
+
+class _Binder:
+    """Copies only what leads to a variable of the handler, so that the state of a decorator stays shared."""
+
+    def __init__(self, names: set[Variable]) -> None:
+        self._names = names
+        self._copies: dict[int, Any] = {}
+
+    def bind(self, value: Any) -> Any:
+        if id(value) in self._copies or not self._reaches_handler(value, set()):
+            return self._copies.get(id(value), value)
+        if isinstance(value, types.CellType):
+            return self._copy_cell(value)
+        if isinstance(value, types.FunctionType):
+            return self._copy_function(value)
+        if isinstance(value, functools.partial):
+            return functools.partial(*map(self.bind, (value.func, *value.args)), **self._bind_values(value.keywords))
+        copy = self._copies[id(value)] = object.__new__(type(value))
+        vars(copy).update(self._bind_values(vars(value)))
+        return copy
+
+    def _bind_values(self, values: dict[str, Any]) -> dict[str, Any]:
+        return {name: self.bind(each) for name, each in values.items()}
+
+    def _reaches_handler(self, value: Any, seen: set[int]) -> bool:
+        seen.add(id(value))
+        if type(value) is types.FunctionType and not self._names.isdisjoint(_captured_by(value)):
+            return True
+        return any(id(each) not in seen and self._reaches_handler(each, seen) for each in _parts_of(value))
+
+    def _copy_function(self, function: types.FunctionType) -> types.FunctionType:
+        cells = tuple(
+            self._copy_cell(cell) if name in self._names else self.bind(cell)
+            for name, cell in zip(_captured_by(function), function.__closure__ or ())
+        )
+        defaults = tuple(map(self.bind, function.__defaults__ or ()))
+        copy = types.FunctionType(function.__code__, function.__globals__, function.__name__, defaults, cells)
+        copy.__kwdefaults__, copy.__dict__ = self._bind_values(function.__kwdefaults__ or {}), function.__dict__
+        return copy
+
+    def _copy_cell(self, cell: types.CellType) -> types.CellType:
+        if id(cell) not in self._copies and _parts_of(cell):
+            copy = self._copies[id(cell)] = types.CellType()
+            copy.cell_contents = self.bind(cell.cell_contents)
+        return self._copies.get(id(cell), cell)

@@ -41,8 +41,9 @@ class Wait:
         self._c._abandoned_step = None
         try:
             return suspension.result()
-        except CallFailed:
-            self._c._abandoned_step = suspension.unfinished_step() if self._c._has_failed_wait else None
+        except CallFailed as failure:
+            if self._c._has_failed_wait:
+                self._c._abandoned_step = failure._abandoned_step = suspension.unfinished_step()
             self._c._has_failed_wait = True
             raise
 

@@ -31,6 +31,20 @@ test('catch and finally see nothing of reads, effects, requests and waits', asyn
   assert.deepEqual(seen, ['finally'])
 })
 
+test('a later step in a finally block does not hide an incomplete compensation', async () => {
+  const fail = () => Promise.reject(new Error('unavailable'))
+  const error = await failureOf(async (c) => {
+    try {
+      await c.run('book', fail, { attempts: 1 })
+    } catch {
+      await c.run('refund', fail, { attempts: 1 })
+    } finally {
+      await c.run('unlock', () => 0)
+    }
+  })
+  assert.match(error, /the step "refund" did not finish/)
+})
+
 test('a refusal that is caught still refuses, and no effect runs after it', async () => {
   let effects = 0
   const { alice } = start(async (c) => {

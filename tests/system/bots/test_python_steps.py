@@ -1,6 +1,7 @@
 """What the conformance suite cannot express about steps and keys in Python: values, closures and async functions."""
 import asyncio
 import datetime
+import functools
 import sys
 import unittest
 
@@ -73,6 +74,51 @@ class Steps(unittest.TestCase):
             c.reply("".join(await c.all(steps)))
 
         start(handler)[1].got("aabbcc")
+
+    def test_a_wrapped_function_has_that_value_too(self):
+        calls = 0
+
+        def counted(inner):
+            def wrapper(*arguments):
+                nonlocal calls
+                calls += 1
+                return inner(*arguments)
+
+            return wrapper
+
+        class Decorator:
+            def __init__(self, inner):
+                self.inner, self.itself = inner, self
+
+            def __call__(self, key):
+                return self.inner(key)
+
+        async def handler(c):
+            c.reply("".join(await c.all([c.run(each, wrap(lambda key: each)) for each in "abc"])))
+
+        for wrap in (
+            counted,
+            Decorator,
+            functools.partial,
+            lambda inner: counted(Decorator(inner)),
+            lambda inner: lambda key, call=inner: call(key),
+            lambda inner: functools.partial(lambda key, call: call(key), call=inner),
+        ):
+            start(handler)[1].got("abc")
+        self.assertEqual(calls, 6)
+
+    def test_a_later_step_in_a_finally_block_does_not_hide_an_incomplete_compensation(self):
+        async def handler(c):
+            try:
+                await c.run("book", lambda key: 1 / 0, attempts=1)
+            finally:
+                try:
+                    await c.run("refund", lambda key: 1 / 0, attempts=1)
+                finally:
+                    await c.run("unlock", lambda key: None)
+
+        (letter,) = start(handler)[0].dead_letters()
+        self.assertIn('the step "refund" did not finish', letter["error"])
 
     def test_a_refusal_within_a_task_group_is_final(self):
         async def decline():
