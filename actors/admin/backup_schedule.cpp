@@ -6,6 +6,7 @@
 #include "storage/backup/bucket_claim.hpp"
 #include "storage/backup/erasure_list.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/read.hpp"
 
 #include <spdlog/spdlog.h>
@@ -59,6 +60,10 @@ void backup_schedule::watch_for_changes(const running_node& at) {
   // A restore needs the nodes of its backup, so other nodes make a backup due.
   if (const auto now = storage::find_members(at.store.read());
       now && !backup_.is_running() && std::exchange(members_, now->members) != now->members)
+    backup_.schedule(at.clock.steady(), 0);
+  // A restore applies the retention rules of its backup, which could delete what the new rules keep.
+  if (const auto rules = storage::read_retention(at.store.read()).rules;
+      !backup_.is_running() && std::exchange(retention_, rules) != rules)
     backup_.schedule(at.clock.steady(), 0);
 }
 

@@ -4,6 +4,7 @@
 
 #include "actors/admin/running_node.hpp"
 #include "actors/admin/scheduled_command.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "storage/raft/types.hpp"
 
 namespace signet {
@@ -32,6 +33,7 @@ private:
   scheduled_command record_check_{"the check of the recovery record", "recovery_record_failed", 30};
   std::string newest_, verified_; // URLs of backups
   raft::configuration members_;
+  retention_ttls retention_;
 
   log_index watched_{}; // the log has been searched for erasures up to here; 0: this node has just become the leader
   std::filesystem::file_time_type config_time_{}, secret_time_{};

@@ -9,6 +9,7 @@
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/snapshot/digest.hpp"
 #include "storage/snapshot/earlier_rows.hpp"
+#include "storage/views/erased.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
@@ -300,6 +301,7 @@ result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options
   out.state_hash = applied.state_hash;
   out.base_snapshot = snapshot_until(txn, end);
   out.lineage = read_lineage(txn, out.cluster);
+  out.retention = read_retention(txn).rules;
   if (const auto restore = find_newest_event(txn, security_kind::restore))
     out.restored = restore->event.time;
   return out;

@@ -76,6 +76,9 @@ backup_manifest manifest_of(const ordered_json& from) {
   if (from.contains("lineage"))
     read(from, "lineage", out.lineage);
   out.restored = wall_ms{from.contains("restored_ms") ? number(from, "restored_ms") : 0};
+  if (from.contains("retention_s"))
+    for (const auto& [rule, ttl] : ttl_fields)
+      out.retention.*ttl = static_cast<std::uint32_t>(number(get(from, "retention_s"), std::string{rule}.c_str(), UINT32_MAX));
   out.encrypted_store = from.contains("encrypted_store");
   for (const auto& each : list(from, "parts")) {
     const auto kind = std::ranges::find(part_names, text(each, "kind"));
@@ -137,6 +140,9 @@ std::string to_text(const backup_manifest& what) {
     out["lineage"] = what.lineage.hex();
   if (what.restored != wall_ms{})
     out["restored_ms"] = value(what.restored);
+  if (what.retention != retention_ttls{})
+    for (const auto& [rule, ttl] : ttl_fields)
+      out["retention_s"][std::string{rule}] = what.retention.*ttl;
   if (what.encrypted_store)
     out["encrypted_store"] = true;
   if (!what.lock.empty())

@@ -21,6 +21,7 @@
 // backup this is and how far it goes: it names nodes, hashes and times, and nothing that people have said.
 
 #include "messages/util/descriptor.hpp"
+#include "messages/entries/retention_command.hpp"
 #include "messages/envelope/operator_key.hpp"
 #include "storage/backup/backup_scope.hpp"
 #include "storage/raft/types.hpp"
@@ -61,6 +62,7 @@ struct backup_manifest {
   std::optional<backup_scope> stated_scope{};
   digest lineage{};             ///< changed by every restore (bucket_claim.hpp); zero before release 0.4.0
   wall_ms restored{};           ///< the time of the newest restore in its log, or 0
+  retention_ttls retention{};   ///< the rules at `applied`; the defaults before release 0.4.0
   bool operator==(const backup_manifest&) const = default;
 
   std::uint64_t size_bytes(backup_part_kind kind) const;

@@ -113,6 +113,13 @@ class ScheduledRecord(FileBucketCase):
         volume.rename(self.directory)
         wait_for("the erasure", lambda: time.sleep(1) or "erasure list (1)" in self.verify(), 120)
 
+    def test_the_newest_backup_has_the_current_retention_rules(self):
+        for count, ttl in enumerate(("30d", "forever"), 2):
+            self.order("retention", "set", "--unread", ttl, "--yes")
+            wait_for("a new backup", lambda: self.node.words().count("backup_uploaded") >= count, 60)
+            words = "--data", self.here / ttl, "--new-keys", "--passphrase-file", self.key
+            self.assertEqual("--unread 30" in self.signet("restore", self.directory, *words).stdout, ttl == "30d")
+
     def test_a_new_recovery_secret_is_used_at_once_and_reported(self):
         self.signet("encryption", "new-key", self.here / "new.key")
         (self.here / "new.key").replace(self.key)

@@ -203,7 +203,8 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
 bool is_of_present_cluster(const storage::listed_backup& backup, const storage::backup_options& how) {
   const auto now = storage::ask_store(how.data, how.encrypted_by, [&](const storage::read_txn& txn) { return storage::begin_manifest(txn, how); });
   const auto opened = storage::open_backup(backup, how.locked_with);
-  return now && *now && opened && opened->manifest().members == (*now)->members && opened->manifest().lineage == (*now)->lineage;
+  return now && *now && opened && opened->manifest().members == (*now)->members && opened->manifest().lineage == (*now)->lineage &&
+         opened->manifest().retention == (*now)->retention;
 }
 
 /// The age that status and metrics report comes from the log, which lacks a backup if the node was stopped or had no leader when it ended.

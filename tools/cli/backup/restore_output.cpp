@@ -2,6 +2,7 @@
 
 #include "messages/envelope/key_lifetimes.hpp"
 #include "messages/seams.hpp"
+#include "messages/util/typed_values.hpp"
 #include "storage/s3/location.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/ask_store.hpp"
@@ -134,6 +135,9 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
                "see docs/reference/restore-effects.md.\n"
             << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
             << " by this machine's clock).\n";
+  for (const auto& [rule, ttl] : ttl_fields)
+    if (manifest.retention.*ttl != retention_ttls{}.*ttl)
+      std::cout << "  retention rule in this backup: --" << rule << " " << span_text(manifest.retention.*ttl) << "\n";
   if (is_given(done.erased))
     std::cout << "It also applies " << done.left.erasures << (done.left.erasures == 1 ? " erasure" : " erasures")
               << " from the list. The list is current as of " << utc_text(value(done.erased.time))

@@ -226,7 +226,7 @@ int add(const cluster_flags& flags, const common_flags& common) {
         if (grows && standing->role != "voter")
           std::cout << "next:  when all nodes are added, stop the only voter and run there:  signet node grow --config FILE --name NAME\n";
         else if (votes && voters % 2 == 0)
-          std::cout << "note:  " << voters << " voters tolerate no more failures than " << voters - 1 << "; add another one\n";
+          std::cout << "note:  " << voters << " voters tolerate no more failures than " << voters - 1 << "; add another one, or remove the node that this one replaces\n";
       }
       return std::nullopt;
     }
