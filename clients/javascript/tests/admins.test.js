@@ -331,6 +331,28 @@ test('an offline device that has missed its demotion changes nothing', async (t)
   await agree([online, bob, cat], [bob])
 })
 
+test('a removal that is combined with an addition while offline applies to a post that survives a restart', async (t) => {
+  const { open, agree, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.close()
+  const offline = await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 })
+  const interrupted = assert.rejects(offline.changeGroup(id, { add: links(dan), remove: links(cat) }))
+  await until(async () => (await rowsOf(ann.store, 'wish/')).length > 0)
+  await new Promise((onStored) => offline.send(id, 'secret', { onStored }).catch(() => {}))
+  await Promise.all([offline.close(), interrupted])
+  const online = await open(ann.store)
+  await has(bob, 'secret')
+  await agree([online, bob], [ann])
+  await cat.catchUp()
+  assert.ok(!texts(cat).includes('secret'))
+})
+
+test('a new member reads what another member posts as soon as the addition has resolved', async (t) => {
+  const { id, ann, bob, dan } = await startGroup(t)
+  await ann.changeGroup(id, { add: links(dan) })
+  await bob.send(id, 'welcome')
+  await has(dan, 'welcome')
+})
+
 test('a change that is made before the first connection applies to what other admins have done meanwhile', async (t) => {
   const { open, agree, id, ann, bob, cat, dan } = await startGroup(t)
   await ann.changeGroup(id, { promote: links(bob) })

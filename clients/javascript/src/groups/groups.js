@@ -9,6 +9,7 @@ import { isIn, membersOf, ownerOf } from './rosters.js'
 /** @typedef {import('./charters.js').Change} Change */
 
 const changeFields = ['add', 'remove', 'promote', 'demote', 'name']
+const forwardingMsMax = 2000
 
 /** @param {unknown} members */
 function listOf(members = []) {
@@ -26,6 +27,7 @@ export class Groups {
   static uses = /** @type {const} */ ([
     'account',
     'attachment',
+    'backlog',
     'charters',
     'groupPosts',
     'groupSync',
@@ -74,7 +76,8 @@ export class Groups {
 
   /** @param {string} id @param {Change} asked */
   async change(id, asked) {
-    const { self, rosters, charters, proposals, account } = this.#parts
+    const { self, rosters, charters, proposals, account, attachment } = this.#parts
+    if (typeof id !== 'string' || !asked) throw wrong('Pass the id of a group, and the change')
     const fields = Object.keys(asked)
     if (fields.length > 0 && !fields.some((field) => changeFields.includes(field)))
       throw wrong(`A change of a group has ${changeFields.join(', ')}, not ${fields[0]}`)
@@ -87,6 +90,11 @@ export class Groups {
     const members = membersOf(rosters.joined(id))
     const remove = unwanted.filter((who) => members.includes(who) || !named.includes(who))
     const add = named.filter((who) => !remove.includes(who))
+    // New members and admins need a lookup. The removal is stored without it, because later posts are stored too.
+    if (attachment.connection?.isOver !== false && remove.length > 0 && add.length + promote.length > 0) {
+      await Promise.all([this.change(id, { remove }), this.change(id, { add, promote, demote, name })])
+      return
+    }
     const staying = members.filter((who) => !remove.includes(who))
     await this.#checkNewMembers(
       add.filter((who) => !members.includes(who)),
@@ -102,7 +110,17 @@ export class Groups {
     await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !proposals.has(id)
       ? this.#apply(id, change)
       : proposals.add(id, change))
-    await account.flush()
+    await Promise.all([account.flush(), this.#whenForwarded(id)])
+  }
+
+  /** Until the room has forwarded a change, the other members encrypt their posts for the earlier members. @param {string} id */
+  async #whenForwarded(id) {
+    const { unannounced, attachment, backlog } = this.#parts
+    const until = performance.now() + forwardingMsMax
+    while (unannounced.has(id) && attachment.connection?.isOver === false && performance.now() < until) {
+      backlog.letInboxContinue() // The caller may be a message handler.
+      await attachment.pause(10)
+    }
   }
 
   /** The last admin appoints the first successor whose client supports that. @param {string} id */
@@ -164,7 +182,7 @@ export class Groups {
     if (!unable) return
     const why = charters.isErased(unable) ? 'is unknown or was erased' : 'has no device that supports groups'
     const advice = 'Check the permalink. Each member must have logged in once with the JavaScript client.'
-    throw new SignetError('not_private', `${unable} ${why}; nothing was changed`, { to: unable, advice })
+    throw new SignetError('not_private', `${unable} ${why}; nobody was added`, { to: unable, advice })
   }
 
   /** @param {string} id @param {string[]} people @param {string[]} members */
@@ -177,10 +195,14 @@ export class Groups {
         throw wrong(`${who} is not a member, and cannot be an admin`)
       const advice = 'Ask that person to update their app and to open it once.'
       if (!readers.of(who).readsCharters)
-        throw new SignetError('wrong_format', `${who} has no device that supports admins; nothing was changed`, {
-          to: who,
-          advice
-        })
+        throw new SignetError(
+          'wrong_format',
+          `${who} has no device that supports admins; nobody was added or promoted`,
+          {
+            to: who,
+            advice
+          }
+        )
     }
     await rooms.checkHasAdmins(id)
   }
