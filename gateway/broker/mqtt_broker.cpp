@@ -152,6 +152,8 @@ void mqtt_broker::advance() {
   do {
     while (sessions_.has_active())
       serve(sessions_.take_active());
+    while (context_.is_due(next_expiry_))
+      end_expired_sessions();
     if (sessions_.queued_bytes() > account_sessions_bytes_max)
       end_overflowed(std::ranges::max(sessions_.list(), {}, [](const session_ptr& each) {
         return each->is_persistent() ? each->queue.size_bytes() : 0;
@@ -218,7 +220,10 @@ void mqtt_broker::remove(const connection_ptr& connection) {
     if (const auto reader = shared_readers_.find(each.shared_filter); reader != shared_readers_.end())
       inbox_.offer_again(reader->second, each.id);
   wills_.start_delay(*session);
-  session->is_persistent() ? sessions_.note_change(*session) : end_session(session);
+  if (!session->is_persistent())
+    return end_session(session);
+  sessions_.note_change(*session);
+  watch_expiry(*session);
 }
 
 /// A client may disconnect without waiting for its answers, and what it has published is still sent. But clients that
@@ -243,12 +248,25 @@ void mqtt_broker::end_session(const session_ptr& session) {
   wills_.publish_now(*session);
 }
 
-void mqtt_broker::erase_expired() {
+/// Its group waits for its deliveries. Other sessions can wait for the next erase_expired().
+void mqtt_broker::watch_expiry(const mqtt_session& session) {
+  if (std::ranges::none_of(session.subscriptions, [](const auto& each) { return mqtt::is_shared(each.first); }))
+    return;
+  const auto left_ms = value(session.ends) - value(std::min(session.ends, context_.wall()));
+  next_expiry_ = std::min(next_expiry_, context_.now() + std::chrono::milliseconds{left_ms});
+}
+
+void mqtt_broker::end_expired_sessions() {
+  next_expiry_ = deadline::max();
   for (const auto& each : sessions_.list())
-    if (each->connection == nullptr && context_.wall() >= each->ends)
-      end_session(each);
-    else
-      each->queue.erase_expired();
+    if (each->connection == nullptr)
+      context_.wall() >= each->ends ? end_session(each) : watch_expiry(*each);
+}
+
+void mqtt_broker::erase_expired() {
+  end_expired_sessions();
+  for (const auto& each : sessions_.list())
+    each->queue.erase_expired();
   retained_.erase_expired();
   refusals_.erase_expired();
 }

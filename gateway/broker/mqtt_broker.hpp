@@ -35,6 +35,8 @@ private:
   void remove(const connection_ptr& connection);
   void limit_backlog(const connection_ptr& ended);
   void end_session(const session_ptr& session);
+  void watch_expiry(const mqtt_session& session);
+  void end_expired_sessions();
 
   void handle(const connection_ptr& from, mqtt::packet packet, const credit_ptr& credit);
   void on_publish(const connection_ptr& from, mqtt::publish packet, const credit_ptr& credit);
@@ -59,6 +61,7 @@ private:
   std::unordered_map<const mqtt_peer*, connection_ptr> connections_;
   std::set<connection_ptr> writing_, congested_;
   deadline retry_congested_at_{};
+  deadline next_expiry_{};        // of a session with a shared subscription
   std::vector<peer_ptr> backlog_; // ended connections whose publishes have no outcome yet
 };
 

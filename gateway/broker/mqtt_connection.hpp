@@ -39,6 +39,7 @@ public:
   }
   bool is_ready() const override { return has_quota() && !output.is_congested(); }
   bool has_queued() const override { return session->queue.has_inbox_messages(); }
+  std::vector<message_id> queued_ids() const override { return session->queue.unexpired_inbox_ids(); }
   std::vector<message_id> give_back() override;
   void on_end(const status& how) override;
 

@@ -239,6 +239,14 @@ bool session_queue::has_inbox_messages() const {
          std::ranges::any_of(to_resend_, [&](const auto& each) { return is_own_inbox_message(*find(each.second)); });
 }
 
+std::vector<message_id> session_queue::unexpired_inbox_ids() const {
+  std::vector<message_id> out;
+  for (const auto& each : waiting_)
+    if (is_own_inbox_message(each) && !each.message->has_expired(context_.wall()))
+      out.push_back(each.from_inbox->id);
+  return out;
+}
+
 std::vector<message_id> session_queue::discard_inbox_messages() {
   std::vector<message_id> out;
   for (const auto& each : waiting_)

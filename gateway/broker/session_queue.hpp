@@ -57,6 +57,7 @@ public:
   std::vector<delivery> take_local_shares();
   /// These concern the contents of inbox messages that wait, apart from those of shared subscriptions.
   bool has_inbox_messages() const;
+  std::vector<message_id> unexpired_inbox_ids() const;
   std::vector<message_id> discard_inbox_messages();
   /// Whether an unwritten message waits for its contents.
   bool awaits_inbox() const { return !without_contents_.empty(); }

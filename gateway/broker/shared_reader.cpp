@@ -54,6 +54,14 @@ void shared_reader::take(std::vector<received_ptr> messages) {
       skip_unreadable(context_, inbox_, *each);
 }
 
+std::vector<message_id> shared_reader::queued_ids() const {
+  std::vector<message_id> out;
+  for (const auto& each : queued_)
+    if (context_.now() <= each->expires)
+      out.push_back(each->id);
+  return out;
+}
+
 std::vector<message_id> shared_reader::give_back() { return ids_of(std::exchange(queued_, {})); }
 
 } // namespace signet::gateway

@@ -20,6 +20,7 @@ public:
   bool is_full() const override { return queued_.size() > 32; }
   bool is_ready() const override;
   bool has_queued() const override { return !queued_.empty(); }
+  std::vector<message_id> queued_ids() const override;
   std::vector<message_id> give_back() override;
 
 private:

@@ -19,20 +19,29 @@ bool inbox_consumers::remove(const inbox_consumer* consumer) {
 void inbox_consumers::give(const inbox_consumer* to, const std::vector<received_ptr>& messages) {
   constexpr std::size_t bytes_while_full_max = 16 << 20;
   const auto found = members_.find(to);
-  if (found == members_.end() || suspended_.contains(to))
+  if (found == members_.end())
     return;
   auto& state = found->second;
   if (!to->is_full())
     state.bytes_while_full = 0;
   if (state.bytes_while_full > bytes_while_full_max)
-    return void(suspended_.insert(to));
+    suspended_.insert(to);
   std::vector<received_ptr> matching;
-  for (const auto& each : messages)
-    if (to->matches(*each) && state.given.insert(each->id).second)
-      state.bytes_while_full += matching.emplace_back(each)->size_bytes();
+  for (const auto& each : messages) {
+    if (!to->matches(*each) || state.given.contains(each->id))
+      continue;
+    if (suspended_.contains(to)) {
+      state.withheld.insert(each->id);
+      continue;
+    }
+    state.withheld.erase(each->id);
+    state.given.insert(each->id);
+    state.bytes_while_full += matching.emplace_back(each)->size_bytes();
+  }
   if (matching.empty())
     return;
-  state.behind_since = state.behind_since.value_or(context_.wall());
+  if (!state.behind_since)
+    begin_lag(state, context_.wall());
   const auto kept_alive = state.consumer;
   kept_alive->take(std::move(matching));
 }
@@ -65,14 +74,24 @@ void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
 }
 
 void inbox_consumers::forget(const message_id& id) {
-  for (auto& [consumer, state] : members_)
+  for (auto& [consumer, state] : members_) {
     state.given.erase(id);
+    if (state.withheld.erase(id) > 0)
+      report_missed();
+  }
+}
+
+void inbox_consumers::report_missed() const {
+  log_warning("reader_missed_messages", context_.subject(),
+              log_field("reason", "they were acknowledged by another reader, or expired, while this one was stalled") +
+                  log_field("next", "give independent readers their own accounts"));
 }
 
 void inbox_consumers::forget_all() {
   for (auto& [consumer, state] : members_) {
     state.consumer->give_back();
     state.given.clear();
+    state.withheld.clear();
   }
 }
 
@@ -94,19 +113,42 @@ inbox_consumers::demand inbox_consumers::find_demand() {
   return out;
 }
 
+void inbox_consumers::begin_lag(member& state, wall_ms now) {
+  const auto queued = state.consumer->queued_ids();
+  state.behind_since = now;
+  state.first_queued = queued.empty() ? std::nullopt : std::optional{queued.front()};
+}
+
+/// What another consumer has acknowledged cannot be read again, so a consumer keeps it while it makes progress.
+bool inbox_consumers::keeps_queue(const member& state) {
+  const auto queued = state.consumer->queued_ids();
+  return std::ranges::any_of(queued, [&](const message_id& each) { return !state.given.contains(each); }) &&
+         queued.front() != state.first_queued;
+}
+
 /// The wall clock also counts the time for which the machine was suspended, and a step backwards only causes an early
 /// repeat.
 void inbox_consumers::limit_queue_age() {
   const auto now = context_.wall();
   for (auto& [consumer, state] : members_) {
     const bool is_behind = consumer->has_queued() || (consumer->is_full() && !suspended_.contains(consumer));
-    state.behind_since = is_behind ? std::optional{state.behind_since.value_or(now)} : std::nullopt;
-    if (!is_behind || value(now) - value(*state.behind_since) < queue_age_ms_max)
+    if (!is_behind) {
+      state.behind_since.reset();
       continue;
+    }
+    if (state.behind_since && value(now) - value(*state.behind_since) < queue_age_ms_max)
+      continue;
+    if (!state.behind_since || keeps_queue(state)) {
+      begin_lag(state, now);
+      continue;
+    }
     log_warning("inbox_read_again", context_.subject(), log_field("reason", "a reader has been behind for 30 s"));
     state.behind_since.reset();
     for (const auto& each : state.consumer->give_back())
-      state.given.erase(each);
+      if (state.given.erase(each) > 0)
+        state.withheld.insert(each);
+      else
+        report_missed();
     suspended_.insert(consumer);
   }
 }

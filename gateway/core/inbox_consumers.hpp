@@ -22,6 +22,8 @@ public:
   virtual bool is_ready() const { return true; }
   /// Whether it has taken messages that it has not passed on yet.
   virtual bool has_queued() const { return false; }
+  /// The unexpired ones, if it should get them even when another consumer acknowledges them first.
+  virtual std::vector<message_id> queued_ids() const { return {}; }
   /// Discards those messages, and returns their ids. It must not call the window.
   virtual std::vector<message_id> give_back() { return {}; }
   /// The answer to find_end().
@@ -75,8 +77,13 @@ private:
     std::set<message_id> given{};
     std::optional<deadline> full_since{};
     std::size_t bytes_while_full = 0;
-    std::optional<wall_ms> behind_since{}; ///< no check since then has found that it has caught up
+    std::optional<wall_ms> behind_since{};    ///< no check since then has found that it has caught up
+    std::optional<message_id> first_queued{}; ///< at that time
+    std::set<message_id> withheld{}; ///< it gets these when the inbox is read again, unless they are acknowledged first
   };
+  static void begin_lag(member& state, wall_ms now);
+  static bool keeps_queue(const member& state);
+  void report_missed() const;
 
   account_context& context_;
   std::map<const inbox_consumer*, member> members_;

@@ -145,6 +145,24 @@ class Conformance(MqttTest):
         second.close()
         self.assertEqual(third.read(3), jobs)
 
+    def test_the_shared_publishes_of_an_expired_session_do_not_wait_for_the_cleanup(self):
+        for job in b"1", b"2":  # The periodic cleanup could pass on one of them by chance.
+            worker = self.connect(self.account, V5, "worker", props={"session_expiry": 1})
+            worker.subscribe("$share/workers/jobs")
+            self.publish(("jobs", job))
+            second = self.subscriber(self.account, "$share/workers/jobs")
+            worker.disconnect()
+            self.assertEqual(second.read(), [("jobs", job)])
+            second.disconnect()
+
+    def test_a_refused_delivery_is_logged_and_comes_again(self):
+        first = self.subscriber(self.account, "from/#")
+        self.gateway.send(self.account.name, "job")
+        (job,) = first.take(acknowledge=False)
+        first.send(mqtt.packet(mqtt.PUBACK, job["id"].to_bytes(2, "big") + b"\x80"))
+        self.gateway.wait_for_log("delivery_refused", self.account.name)
+        self.assertEqual(self.subscriber(self.account, "from/#").read(), [("from/bob", b"job")])
+
     def test_the_expiry_interval_includes_the_time_in_the_gateway(self):
         door = self.add_account()
         writer = self.connect(self.add_account(allow=door.name))

@@ -480,7 +480,7 @@ class Erasure(FaultTest):
         for each in (offline, interrupted):
             self.assertEqual(resume(each).take()[0]["payload"], b"last")
 
-    def test_a_slow_reader_does_not_get_what_was_erased_meanwhile(self) -> None:
+    def restart_with_clock_file(self) -> pathlib.Path:
         clock = self.node.directory / "clock"
         clock.write_text("+0")
         self.addCleanup(self.gateway.restart)
@@ -492,6 +492,30 @@ class Erasure(FaultTest):
             FAKETIME_DONT_FAKE_MONOTONIC="1",
             FAKETIME_FORCE_MONOTONIC_FIX="0",
         )
+        return clock
+
+    def test_a_slow_subscriber_gets_what_a_faster_one_has_acknowledged(self) -> None:
+        clock, account = self.restart_with_clock_file(), self.client().account
+        fast, _stalled, *slow = devices = [
+            Device(self.gateway.ports["mqtt"], account, props={"receive_maximum": 1}) for _ in range(4)
+        ]
+        for device, prefix in zip(devices, ("", "", "", "$share/slow/")):
+            self.addCleanup(device.close)
+            device.subscribe(f"{prefix}from/#")
+        for number in range(20):
+            self.gateway.send(account.name, str(number))
+        sent = fast.read(20)
+        fast.ping()
+        while not self.gateway.log_lines("reader_missed_messages", account.name):  # for the stalled one
+            self.assertEqual([each.read() for each in slow], [[sent.pop(0)]] * 2)
+            for each in slow:
+                each.ping()
+            clock.write_text(f"+{20 * (20 - len(sent))}")
+            time.sleep(2)
+        self.assertEqual([each.read(len(sent)) for each in slow], [sent] * 2)
+
+    def test_a_slow_reader_does_not_get_what_was_erased_meanwhile(self) -> None:
+        clock = self.restart_with_clock_file()
         endpoint, author = self.enterContext(WebhookEndpoint()), self.gateway.add_person("grace")
         subscribed, hooked = self.client(), self.client()
         for each in (subscribed, hooked):
