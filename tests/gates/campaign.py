@@ -57,6 +57,15 @@ class Campaign(unittest.TestCase):
         (self.clone / "fix.cpp").write_text("")
         self.assertEqual(self.campaign(), first)
 
+    def test_a_change_of_the_manual_repeats_nothing(self):
+        first = self.campaign(status=1, FAILS="crash")
+        (self.clone / "CHANGELOG.md").write_text("")
+        self.assertEqual(self.campaign(), [first[1]])
+
+    def test_the_product_test_has_its_own_duration(self):
+        calls = self.campaign("simulator", "product", "--product-minutes", "120")
+        self.assertEqual([each.split()[-1] for each in calls], ["10", "120"])
+
     def test_a_restart_draws_new_seeds(self):
         first = self.campaign("crash", status=1, FAILS="crash")
         self.assertNotEqual(self.campaign("crash", "--restart"), first)
