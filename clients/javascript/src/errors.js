@@ -14,7 +14,7 @@ const advice = {
   file_changed: 'Send the file again. If its content is unchanged, the upload resumes. In Node.js, only a file from fileAt() survives a restart.',
   aborted: 'No message was sent. The node deletes a partial upload.',
   object_fork: 'Somebody else has written this version, or the previous one was not sent to you. Read me.latest() and write the version after it.',
-  not_a_member: 'An admin of the group can add you. me.groups lists the groups that you are in.',
+  not_a_member: 'An admin of the group can add you. If one just has, call catchUp(). me.groups lists your groups.',
   no_rooms: 'Groups need the room bot. Ask the operator to run: signet bot deploy /usr/lib/signet/bot_room',
   wrong_format: 'Ask the operator to upgrade all nodes.',
   gap: 'The cluster was probably restored from a backup. Send those messages again if they matter; later messages are not affected.',

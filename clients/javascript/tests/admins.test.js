@@ -346,6 +346,18 @@ test('a removal that is combined with an addition while offline applies to a pos
   assert.ok(!texts(cat).includes('secret'))
 })
 
+test('of two overlapping changes, the later call wins', async (t) => {
+  const { agree, id, ann, bob, cat, dan } = await startGroup(t)
+  const overlap = (...changes) => Promise.all(changes.map((change) => ann.changeGroup(id, change)))
+  for (const admins of [[ann], [ann, bob]]) {
+    await ann.changeGroup(id, { promote: links(...admins) })
+    await overlap({ add: links(dan), name: 'First' }, { remove: links(dan), name: 'Team' })
+    await overlap({ promote: links(cat) }, { demote: links(cat) })
+    await overlap({ remove: links(cat) }, { add: links(cat) })
+    await agree([ann, bob, cat], admins)
+  }
+})
+
 test('a new member reads what another member posts as soon as the addition has resolved', async (t) => {
   const { id, ann, bob, dan } = await startGroup(t)
   await ann.changeGroup(id, { add: links(dan) })

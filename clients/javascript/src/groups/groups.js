@@ -3,6 +3,7 @@ import { withConnection } from '../attachment.js'
 import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { isHexId, permalinkOf, unique, wrong } from '../values.js'
+import { PendingChanges } from './pending-changes.js'
 import { isGroupName, membersMax, nameBytesMax } from './roster-entries.js'
 import { isIn, membersOf, ownerOf } from './rosters.js'
 
@@ -43,6 +44,7 @@ export class Groups {
   ])
 
   #parts
+  #pending = new PendingChanges()
 
   /** @param {import('../parts.js').MessengerParts<typeof Groups.uses>} parts */
   constructor(parts) {
@@ -70,12 +72,18 @@ export class Groups {
       unannounced.confirm(id, counts)
       throw noRooms()
     }
-    await account.flush()
+    await Promise.all([account.flush(), this.#whenForwarded(id)])
     return rosters.show(id)
   }
 
   /** @param {string} id @param {Change} asked */
-  async change(id, asked) {
+  change(id, asked) {
+    return this.#pending.run(id, (call) => this.#change(call, asked))
+  }
+
+  /** @param {import('./pending-changes.js').Call} call @param {Change} asked */
+  async #change(call, asked) {
+    const { id } = call
     const { self, rosters, charters, proposals, account, attachment } = this.#parts
     if (typeof id !== 'string' || !asked) throw wrong('Pass the id of a group, and the change')
     const fields = Object.keys(asked)
@@ -92,7 +100,7 @@ export class Groups {
     const add = named.filter((who) => !remove.includes(who))
     // New members and admins need a lookup. The removal is stored without it, because later posts are stored too.
     if (attachment.connection?.isOver !== false && remove.length > 0 && add.length + promote.length > 0) {
-      await Promise.all([this.change(id, { remove }), this.change(id, { add, promote, demote, name })])
+      await Promise.all([this.#change(call, { remove }), this.#change(call, { add, promote, demote, name })])
       return
     }
     const staying = members.filter((who) => !remove.includes(who))
@@ -105,8 +113,9 @@ export class Groups {
       promote.filter((who) => !charters.isAdmin(id, who)),
       [...staying, ...add]
     )
-    const change = { add, remove, promote, demote, name }
+    const change = this.#pending.remainderOf(call, { add, remove, promote, demote, name })
     charters.next(id, change) // It throws if the group would have no admin, or too many.
+    this.#pending.noteStored(call, change)
     await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !proposals.has(id)
       ? this.#apply(id, change)
       : proposals.add(id, change))
