@@ -98,6 +98,11 @@ class TwoHistories(FileBucketCase):
                 self.assert_refused(self.try_backup(*words, node=node), 73, "owned by another copy")
             named = self.signet("backup", shared / "named.backup", "--data", node.data, check=False)
             self.assert_refused(named, 73, "owned by another copy")
+            config = self.here / "doctor.conf"
+            config.write_text(
+                f'[node]\ndata = "{node.data}"\n[backup]\nlocation = "{shared}"\npassphrase_file = "{self.key}"\n'
+            )
+            self.assertRegex(self.signet("doctor", "--config", config, check=False).stdout, "problem.*owned by another")
             self.assertEqual(sorted(shared.rglob("*")), before)
 
         self.start_node()

@@ -2,6 +2,7 @@
 
 #include "actors/bots/sandbox/sandbox.hpp"
 #include "storage/backup/backup_target.hpp"
+#include "storage/backup/directory_owner.hpp"
 #include "storage/lmdb/map_fault.hpp"
 #include "storage/setup/encryption.hpp"
 #include "tools/cli/bots/bot_program.hpp"
@@ -58,12 +59,24 @@ status unlock_as_the_node(node_settings& settings) {
   return {};
 }
 
+status check_backup_directory_owner(const bucket_user& node) {
+  if (!node.settings.backup.location.starts_with('/'))
+    return {};
+  storage::backup_options how;
+  how.data = node.settings.data;
+  how.file = node.settings.backup.location + "/";
+  how.encrypted_by = node.encrypted_by;
+  return storage::check_directory_owner(how);
+}
+
 void add_bucket_findings(const bucket_user& node, const doctor_flags& flags, std::vector<finding>& found) {
   for (const auto& url : flags.bucket.empty() ? bucket_locations(node) : std::vector{flags.bucket})
     std::ranges::move(examine_bucket(url, node), std::back_inserter(found));
   const auto& settings = node.settings;
   if (const auto& to = settings.backup.location; to.starts_with('/') && (!storage::is_backup_target(to) || ::access(to.c_str(), W_OK) != 0))
     found.push_back({severity::problem, "backup", to + " is not a directory in which " + node.facts.user + " can write. Next: create or mount it"});
+  else if (const auto owned = check_backup_directory_owner(node); !owned)
+    found.push_back({severity::problem, "backup", owned.error().context});
   const auto& file = settings.backup.passphrase_file;
   if (settings.backup.location.empty() || file.empty() || file.starts_with("/run/credentials/"))
     return;
