@@ -74,11 +74,16 @@ void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
 }
 
 void inbox_consumers::forget(const message_id& id) {
+  std::size_t readers = 0;
   for (auto& [consumer, state] : members_) {
-    state.given.erase(id);
+    readers += state.given.erase(id);
     if (state.withheld.erase(id) > 0)
       report_missed();
   }
+  if (readers > 1 && !std::exchange(has_reported_overlap_, true))
+    log_warning("readers_overlap", context_.subject(),
+                log_field("reason", "several readers got one message, and the first acknowledgement counts for all") +
+                    log_field("next", "if each needs every message, give them their own accounts"));
 }
 
 void inbox_consumers::report_missed() const {

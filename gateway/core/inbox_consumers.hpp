@@ -88,6 +88,7 @@ private:
   account_context& context_;
   std::map<const inbox_consumer*, member> members_;
   std::set<const inbox_consumer*> suspended_;
+  bool has_reported_overlap_ = false;
   std::map<const inbox_consumer*, bool> seeking_; // true: the last step has started after it has asked
 };
 

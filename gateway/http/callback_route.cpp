@@ -91,7 +91,7 @@ status take_callback(const exchange& at, const std::string& token) {
       return respond_to_callback(at, 200, "Thank you", "Your answer was delivered.");
     if (outcome.how == actor_outcome::kind::unknown)
       return respond_to_callback(at, 202, "Thank you",
-                                 "Your answer is stored, and counts if the link is still valid when it is handled.");
+                                 "Your answer is stored, and counts if it is the first and the request is still open.");
     return respond_to_callback(at, 410, "The link is no longer valid", closed_link_text);
   };
   return read_actor_request(at, call.request)

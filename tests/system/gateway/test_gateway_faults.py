@@ -506,6 +506,7 @@ class Erasure(FaultTest):
             self.gateway.send(account.name, str(number))
         sent = fast.read(20)
         fast.ping()
+        self.gateway.wait_for_log("readers_overlap", account.name)
         while not self.gateway.log_lines("reader_missed_messages", account.name):  # for the stalled one
             self.assertEqual([each.read() for each in slow], [[sent.pop(0)]] * 2)
             for each in slow:
