@@ -2,7 +2,7 @@
 import { withConnection } from '../attachment.js'
 import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { isHexId, permalinkOf, unique, wrong } from '../values.js'
+import { isHexId, mayBeUnawaited, permalinkOf, unique, wrong } from '../values.js'
 import { PendingChanges } from './pending-changes.js'
 import { isGroupName, membersMax, nameBytesMax } from './roster-entries.js'
 import { isIn, membersOf, ownerOf } from './rosters.js'
@@ -98,11 +98,12 @@ export class Groups {
     const members = membersOf(rosters.joined(id))
     const remove = unwanted.filter((who) => members.includes(who) || !named.includes(who))
     const add = named.filter((who) => !remove.includes(who))
-    // New members and admins need a lookup. The removal is stored without it, because later posts are stored too.
-    if (attachment.connection?.isOver !== false && remove.length > 0 && add.length + promote.length > 0) {
-      await Promise.all([this.#change(call, { remove }), this.#change(call, { add, promote, demote, name })])
-      return
-    }
+    // New members and admins need a lookup. The rest is stored without it, because later posts are stored too.
+    const isSplit =
+      attachment.connection?.isOver !== false &&
+      add.length + promote.length > 0 &&
+      (remove.length > 0 || name !== undefined)
+    const firstPart = isSplit && mayBeUnawaited(this.#change(call, { remove, name }))
     const staying = members.filter((who) => !remove.includes(who))
     await this.#checkNewMembers(
       add.filter((who) => !members.includes(who)),
@@ -113,13 +114,13 @@ export class Groups {
       promote.filter((who) => !charters.isAdmin(id, who)),
       [...staying, ...add]
     )
-    const change = this.#pending.remainderOf(call, { add, remove, promote, demote, name })
+    const change = this.#pending.remainderOf(call, { add, promote, demote, ...(!isSplit && { remove, name }) })
     charters.next(id, change) // It throws if the group would have no admin, or too many.
     this.#pending.noteStored(call, change)
     await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !proposals.has(id)
       ? this.#apply(id, change)
       : proposals.add(id, change))
-    await Promise.all([account.flush(), this.#whenForwarded(id)])
+    await Promise.all([account.flush(), this.#whenForwarded(id), firstPart])
   }
 
   /** Until the room has forwarded a change, the other members encrypt their posts for the earlier members. @param {string} id */
