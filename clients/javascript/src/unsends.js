@@ -180,6 +180,11 @@ export class Unsends {
     return state.under('unsend/').some(([unsent]) => covers(unsent))
   }
 
+  /** @param {string} id of a group */
+  hasPendingIn(id) {
+    return this.#parts.state.under('unsend/').some(([, { group }]) => group === id)
+  }
+
   /** Repeats a step until the cluster has answered it. @type {<T>(step: () => Promise<T>) => Promise<T>} */
   async #retry(step) {
     for (;;) {

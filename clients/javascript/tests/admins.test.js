@@ -358,6 +358,25 @@ test('of two overlapping changes, the later call wins', async (t) => {
   }
 })
 
+for (const isOffline of [false, true]) {
+  test(`an unsend, a removal and a leave keep their order ${isOffline ? 'across a restart' : 'if they overlap'}`, async (t) => {
+    const { open, viewOf, id, ann, bob, cat } = await startGroup(t)
+    const sent = await ann.send(id, 'grades')
+    for (const me of [ann, bob, cat]) await has(me, 'grades')
+    if (isOffline) await ann.close()
+    const me = isOffline ? await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 }) : ann
+    const calls = [me.takeBack(sent), me.changeGroup(id, { remove: links(bob) }), me.leaveGroup(id)]
+    const settled = Promise.allSettled(calls)
+    if (isOffline) {
+      await until(async () => (await rowsOf(ann.store, 'wish/')).length > 0)
+      await Promise.all([me.close(), settled])
+      await open(ann.store)
+    } else await Promise.all(calls)
+    await until(() => viewOf(cat).members.join() === cat.permalink && viewOf(cat).admins.join() === cat.permalink)
+    for (const each of [bob, cat]) await until(() => !texts(each).includes('grades'))
+  })
+}
+
 test('a new member reads what another member posts as soon as the addition has resolved', async (t) => {
   const { id, ann, bob, dan } = await startGroup(t)
   await ann.changeGroup(id, { add: links(dan) })

@@ -9,6 +9,7 @@ import { membersOf } from './rosters.js'
 
 /** With padding and base64 it fits the text of a Say. */
 const postBytesMax = 5300
+const holdMsMax = 10_000
 
 /** A note does no harm if it is sent twice, unless it could undo a later change. @param {any} draft */
 const isRepeatable = ({ isQuiet, isProposal }) => isQuiet && !isProposal
@@ -17,6 +18,7 @@ const isRepeatable = ({ isQuiet, isProposal }) => isQuiet && !isProposal
 export class GroupPosts {
   static uses = /** @type {const} */ ([
     'attachment',
+    'backlog',
     'closed',
     'encryption',
     'groups',
@@ -30,7 +32,8 @@ export class GroupPosts {
     'rosters',
     'self',
     'sender',
-    'state'
+    'state',
+    'unsends'
   ])
 
   #parts
@@ -39,6 +42,8 @@ export class GroupPosts {
   /** The names of the waiting posts that an earlier run has left. @type {Set<string>} */
   #earlier
   #inTurn = inTurn()
+  /** By the name of a post. @type {Map<string, 'held' | 'released'>} */
+  #holds = new Map()
 
   /** @param {import('../parts.js').MessengerParts<typeof GroupPosts.uses>} parts */
   constructor(parts) {
@@ -163,6 +168,7 @@ export class GroupPosts {
       const refused = state.under('wish/').filter(([, { group, replaces }]) => replaces && ids.includes(group))
       for (const [name, draft] of [...refused, ...drafts]) {
         if (!state.get(`wish/${name}`)) continue // dropped or sent meanwhile
+        if (this.#isHeld(name, draft, connection)) continue
         const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })
@@ -170,6 +176,35 @@ export class GroupPosts {
       }
     })
     this.#parts.onTheSide(connection, flushing)
+  }
+
+  /** A leave would make this device's unfinished unsends and changes fail, and a removal would hide an unsend. @param {any} draft */
+  #wouldOvertake({ group, isLast, admit }) {
+    const { proposals, unsends } = this.#parts
+    return (isLast && proposals.has(group)) || ((isLast || admit?.remove?.length > 0) && unsends.hasPendingIn(group))
+  }
+
+  /** @param {string} name @param {any} draft @param {import('../connection.js').Connection} connection */
+  #isHeld(name, draft, connection) {
+    if (this.#holds.get(name) === 'released') this.#holds.delete(name)
+    else if (!this.#holds.has(name) && this.#wouldOvertake(draft)) this.#hold(name, draft, connection)
+    return this.#holds.has(name)
+  }
+
+  /**
+   * The wait is limited, because the earlier work cannot finish without the room.
+   * @param {string} name @param {any} draft @param {import('../connection.js').Connection} connection
+   */
+  async #hold(name, draft, connection) {
+    const until = performance.now() + holdMsMax
+    this.#holds.set(name, 'held')
+    do {
+      this.#parts.backlog.letInboxContinue() // The caller may be a message handler.
+      await this.#parts.attachment.pause(20)
+    } while (!connection.isOver && this.#wouldOvertake(draft) && performance.now() < until)
+    if (connection.isOver) this.#holds.delete(name)
+    else this.#holds.set(name, 'released')
+    if (!this.#parts.closed) this.flush()
   }
 
   /**

@@ -40,7 +40,8 @@ export class Groups {
     'rooms',
     'rosters',
     'self',
-    'unannounced'
+    'unannounced',
+    'unsends'
   ])
 
   #parts
@@ -117,7 +118,8 @@ export class Groups {
     const change = this.#pending.remainderOf(call, { add, promote, demote, ...(!isSplit && { remove, name }) })
     charters.next(id, change) // It throws if the group would have no admin, or too many.
     this.#pending.noteStored(call, change)
-    await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !proposals.has(id)
+    const mustQueue = proposals.has(id) || (change.remove.length > 0 && this.#parts.unsends.hasPendingIn(id))
+    await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !mustQueue
       ? this.#apply(id, change)
       : proposals.add(id, change))
     await Promise.all([account.flush(), this.#whenForwarded(id), firstPart])
@@ -135,13 +137,18 @@ export class Groups {
 
   /** The last admin appoints the first successor whose client supports that. @param {string} id */
   async leave(id) {
-    const { rosters, charters, groupPosts, self, readers, account } = this.#parts
+    const { rosters, charters, groupPosts, self, readers, account, attachment } = this.#parts
+    // Earlier changes come first. While offline, those that need no lookup are stored within this task.
+    const earlier = this.#pending.unstored(id)
+    if (earlier.length > 0) await (attachment.connection ? Promise.all(earlier) : attachment.pause(0))
     const members = membersOf(rosters.joined(id))
     const isCurrent = charters.isAdmin(id) && (await this.#catchUp(id))
     const { admins, successors } = charters.active(id)
     const canSucceed = (/** @type {string} */ who) =>
       who !== self.permalink && rosters.isMember(id, who) && readers.of(who).readsCharters && !charters.isErased(who)
-    const successor = isCurrent && admins.join() === self.permalink && [...successors, ...members].find(canSucceed)
+    const removals = this.#parts.proposals.removals(id)
+    const candidates = [...successors, ...members].filter((who) => !removals.includes(who))
+    const successor = isCurrent && admins.join() === self.permalink && candidates.find(canSucceed)
     await Promise.all([successor && this.#apply(id, { promote: [successor] }), groupPosts.postLeave(id)])
     await account.flush()
   }

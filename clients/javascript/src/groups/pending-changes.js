@@ -1,5 +1,5 @@
 /** @typedef {import('./charters.js').Change} Change */
-/** @typedef {{ id: string, overtakers: Change[] }} Call */
+/** @typedef {{ id: string, overtakers: Change[], waiters: (() => void)[], isStored?: boolean }} Call */
 
 /**
  * The calls of `changeGroup` that are in progress. One that waits for a lookup can be overtaken by a later call, which it must not undo.
@@ -10,9 +10,19 @@ export class PendingChanges {
 
   /** @param {string} id @param {(call: Call) => Promise<void>} work */
   async run(id, work) {
-    const call = { id, overtakers: [] }
+    /** @type {Call} */
+    const call = { id, overtakers: [], waiters: [] }
     this.#calls.add(call)
-    await work(call).finally(() => this.#calls.delete(call))
+    await work(call).finally(() => {
+      this.#calls.delete(call)
+      for (const wake of call.waiters) wake()
+    })
+  }
+
+  /** A promise for each call of this group, which resolves when its change is stored or has failed. @param {string} id */
+  unstored(id) {
+    const calls = [...this.#calls].filter((call) => call.id === id && !call.isStored)
+    return calls.map(({ waiters }) => new Promise((resolve) => waiters.push(() => resolve(null))))
   }
 
   /** What later calls have left of a change. @param {Call} call @param {Change} change */
@@ -33,6 +43,8 @@ export class PendingChanges {
 
   /** @param {Call} call @param {Change} change */
   noteStored(call, change) {
+    call.isStored = true
+    for (const wake of call.waiters) wake()
     for (const earlier of this.#calls.has(call) ? this.#calls : []) {
       if (earlier === call) return
       if (earlier.id === call.id) earlier.overtakers.push(change)
