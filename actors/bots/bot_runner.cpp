@@ -369,7 +369,7 @@ void bot_state::carry_out(const tell_of_bot& order) {
   const bool is_last = order.event == "dead_letter";
   const auto attempt = "attempt " + std::to_string(order.attempt) + (is_last ? " failed, now a dead letter: " : " failed: ");
   said({order.actor + ": " + (order.attempt == 0 ? "" : attempt) + order.sentence});
-  if (order.attempt > 1 && !is_last)
+  if (order.attempt > 1 && !is_last && order.event != "step_given_up")
     return;
   std::istringstream trace{order.trace};
   for (std::string line; std::getline(trace, line);)

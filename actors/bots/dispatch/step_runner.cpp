@@ -314,7 +314,7 @@ void step_runner::report_failure(const attempt& ended, const std::string& actor,
   ++context_.counts.failures;
   context_.counts.last_failure = sentence;
   context_.record_other_cause("a step failed");
-  context_.orders.emplace_back(tell_of_bot{"step_failed", actor, std::move(sentence),
+  context_.orders.emplace_back(tell_of_bot{is_final ? "step_given_up" : "step_failed", actor, std::move(sentence),
                                            clean(result.trace, bot_trace_bytes_max), ended.stored.progress.failures});
 }
 

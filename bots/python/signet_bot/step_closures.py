@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import functools
-import types
+from types import CellType, FrameType, FunctionType
 from typing import Any, Callable
 
 from .errors import Error, frame_of_caller, place_of_caller
@@ -13,7 +13,7 @@ Variable = tuple[str, str]  # its source file and its name
 
 def check_takes_key(function: Callable[..., Any]) -> None:
     """A TypeError would be retried for hours, and `lambda item=item` would get the key as its item."""
-    if isinstance(function, types.FunctionType) and not function.__code__.co_flags & HAS_STAR_ARGUMENTS:
+    if isinstance(function, FunctionType) and not function.__code__.co_flags & HAS_STAR_ARGUMENTS:
         code = function.__code__
         required = code.co_argcount - len(function.__defaults__ or ())
         has_optional_key = required == 0 < code.co_argcount and code.co_name != "<lambda>"
@@ -32,26 +32,26 @@ def bind_variables(function: Callable[[str], Any]) -> Callable[[str], Any]:
 def _variables_of_handler() -> set[Variable]:
     """Those that closures can capture, in the frames between c.run and the part of the SDK that runs the handler."""
     names: set[Variable] = set()
-    frame: types.FrameType | None = frame_of_caller()
+    frame: FrameType | None = frame_of_caller()
     while frame and frame.f_globals.get("__package__") != __package__:
         names.update((frame.f_code.co_filename, name) for name in frame.f_code.co_cellvars)
         frame = frame.f_back
     return names
 
 
-def _captured_by(function: types.FunctionType) -> list[Variable]:
+def _captured_by(function: FunctionType) -> list[Variable]:
     return [(function.__code__.co_filename, name) for name in function.__code__.co_freevars]
 
 
 def _parts_of(value: Any) -> list[Any]:
     """What a callable has captured, or the content of a cell."""
     kind = type(value)  # isinstance would run the code of a lazy proxy
-    if kind is types.CellType:
+    if kind is CellType:
         try:
             return [value.cell_contents]
         except ValueError:  # the variable has no value yet
             return []
-    if kind is types.FunctionType:
+    if kind is FunctionType:
         return [*(value.__closure__ or ()), *(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
     if kind is functools.partial:
         return [value.func, *value.args, *value.keywords.values()]
@@ -61,7 +61,7 @@ def _parts_of(value: Any) -> list[Any]:
 
 
 class _Binder:
-    """Copies only what leads to a variable of the handler, so that the state of a decorator stays shared."""
+    """Copies only what leads to a variable of the handler, so that the variables of a decorator stay shared."""
 
     def __init__(self, names: set[Variable]) -> None:
         self._names = names
@@ -70,9 +70,9 @@ class _Binder:
     def bind(self, value: Any) -> Any:
         if id(value) in self._copies or not self._reaches_handler(value, set()):
             return self._copies.get(id(value), value)
-        if isinstance(value, types.CellType):
+        if isinstance(value, CellType):
             return self._copy_cell(value)
-        if isinstance(value, types.FunctionType):
+        if isinstance(value, FunctionType):
             return self._copy_function(value)
         if isinstance(value, functools.partial):
             return functools.partial(*map(self.bind, (value.func, *value.args)), **self._bind_values(value.keywords))
@@ -85,22 +85,22 @@ class _Binder:
 
     def _reaches_handler(self, value: Any, seen: set[int]) -> bool:
         seen.add(id(value))
-        if type(value) is types.FunctionType and not self._names.isdisjoint(_captured_by(value)):
+        if type(value) is FunctionType and not self._names.isdisjoint(_captured_by(value)):
             return True
         return any(id(each) not in seen and self._reaches_handler(each, seen) for each in _parts_of(value))
 
-    def _copy_function(self, function: types.FunctionType) -> types.FunctionType:
+    def _copy_function(self, function: FunctionType) -> FunctionType:
         cells = tuple(
             self._copy_cell(cell) if name in self._names else self.bind(cell)
             for name, cell in zip(_captured_by(function), function.__closure__ or ())
         )
         defaults = tuple(map(self.bind, function.__defaults__ or ()))
-        copy = types.FunctionType(function.__code__, function.__globals__, function.__name__, defaults, cells)
+        copy = FunctionType(function.__code__, function.__globals__, function.__name__, defaults, cells)
         copy.__kwdefaults__, copy.__dict__ = self._bind_values(function.__kwdefaults__ or {}), function.__dict__
         return copy
 
-    def _copy_cell(self, cell: types.CellType) -> types.CellType:
+    def _copy_cell(self, cell: CellType) -> CellType:
         if id(cell) not in self._copies and _parts_of(cell):
-            copy = self._copies[id(cell)] = types.CellType()
+            copy = self._copies[id(cell)] = CellType()
             copy.cell_contents = self.bind(cell.cell_contents)
         return self._copies.get(id(cell), cell)

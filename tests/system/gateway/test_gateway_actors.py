@@ -160,6 +160,10 @@ class Actors(GatewayTest):
         self.ask("unused", "deadline 100")
         wait_for("its end", lambda: not self.order("invocation", "list", "--search", "unused")[0]["invocations"])
 
+    def test_the_last_failure_of_a_step_is_in_the_log_of_the_node(self):
+        self.client.request("POST", f"{JOB}twice?wait", b"twice", status=422)
+        wait_for("the warning", lambda: "bot_step_given_up" in self.node.words())
+
     def test_a_delayed_request_has_its_arrival_time_and_its_refusal_is_logged(self):
         self.order("bot", "pause", "desk")
         link = self.client.request("POST", f"{JOB}late?wait=0", b"fresh", status=202).json["id"]

@@ -40,6 +40,8 @@ async def work(c):
         await c.call("job", "stock", "idle")
         await c.run("reserve", lambda key: None)
         await c.run("charge", lambda key: charge(c))
+    elif c.text == "twice":
+        await c.run("charge", lambda key: charge(c), attempts=2)
     elif c.text == "failing":
         raise KeyError(c.key)  # the line of the handler
     elif c.text == "outage":
