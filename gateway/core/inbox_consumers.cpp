@@ -52,6 +52,7 @@ void inbox_consumers::give_to_all(const std::vector<received_ptr>& messages) {
     all.push_back(consumer);
   for (const auto* each : all)
     give(each, messages);
+  report_overlap(messages);
 }
 
 bool inbox_consumers::wants_progress() const {
@@ -74,13 +75,23 @@ void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
 }
 
 void inbox_consumers::forget(const message_id& id) {
-  std::size_t readers = 0;
   for (auto& [consumer, state] : members_) {
-    readers += state.given.erase(id);
+    state.given.erase(id);
     if (state.withheld.erase(id) > 0)
       report_missed();
   }
-  if (readers > 1 && !std::exchange(has_reported_overlap_, true))
+}
+
+void inbox_consumers::report_overlap(const std::vector<received_ptr>& messages) {
+  if (has_reported_overlap_ || members_.size() < 2)
+    return;
+  has_reported_overlap_ = std::ranges::any_of(messages, [this](const received_ptr& each) {
+    const auto has_it = [&](const auto& reader) {
+      return !reader.first->is_searching() && reader.second.given.contains(each->id);
+    };
+    return each->message.unreadable.empty() && std::ranges::count_if(members_, has_it) > 1;
+  });
+  if (has_reported_overlap_)
     log_warning("readers_overlap", context_.subject(),
                 log_field("reason", "several readers got one message, and the first acknowledgement counts for all") +
                     log_field("next", "if each needs every message, give them their own accounts"));

@@ -16,6 +16,8 @@ public:
   virtual bool matches(const received& message) const = 0;
   virtual void take(std::vector<received_ptr> messages) = 0;
   virtual bool is_full() const = 0;
+  /// Whether it takes messages only to pick one of them.
+  virtual bool is_searching() const { return false; }
   /// Whether it acknowledges a deleted message without telling its client.
   virtual bool skips_deleted() const { return false; }
   /// Whether it could pass a message on now.
@@ -83,6 +85,7 @@ private:
   };
   static void begin_lag(member& state, wall_ms now);
   static bool keeps_queue(const member& state);
+  void report_overlap(const std::vector<received_ptr>& messages);
   void report_missed() const;
 
   account_context& context_;
