@@ -136,7 +136,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
             << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
             << " by this machine's clock).\n";
   for (const auto& [rule, ttl] : ttl_fields)
-    if (manifest.retention.*ttl != retention_ttls{}.*ttl)
+    if (manifest.retention.*ttl != retention_ttls{}.*ttl && manifest.retention.*ttl != ttl_forever)
       std::cout << "  retention rule in this backup: --" << rule << " " << span_text(manifest.retention.*ttl) << "\n";
   if (is_given(done.erased))
     std::cout << "It also applies " << done.left.erasures << (done.left.erasures == 1 ? " erasure" : " erasures")
