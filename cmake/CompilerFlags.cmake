@@ -38,6 +38,12 @@ if(SIGNET_SANITIZE)
   set(sanitize -fsanitize=${SIGNET_SANITIZE} -fno-sanitize=null -fno-sanitize-recover=undefined)
   add_compile_options(${sanitize})
   add_link_options(${sanitize})
+  if(SIGNET_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT SIGNET_FUZZ)
+    # Both are GCC's defaults. The SDK forwards operator new to the next shared library, which must be the sanitizer's.
+    add_compile_definitions(__SANITIZE_ADDRESS__)
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-runtime-dir OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
+    add_link_options(-shared-libasan -Wl,-rpath,${runtime})
+  endif()
 else()
   target_compile_options(signet_flags INTERFACE
     -fstack-clash-protection $<$<CXX_COMPILER_ID:GNU>:-ftrivial-auto-var-init=zero>

@@ -1,4 +1,4 @@
-# The toolchain of the dev and demo presets: Clang 14 and its linker where they are installed, because they are faster than GCC.
+# The toolchain of the dev, demo and asan presets: Clang 14 and its linker where they are installed, because they are faster than GCC.
 # Later versions of Clang are not used, since Clang 19 does not compile Debian 12's Cap'n Proto headers. Set CXX to choose a compiler.
 find_program(SIGNET_CLANG clang++-14)
 find_program(SIGNET_LLD ld.lld-14)

@@ -109,7 +109,15 @@ class Server:
         code = self.process.wait(timeout)
         if self.process.stdout:
             self.process.stdout.close()
+        self.check_sanitizers()
         return code
+
+    def check_sanitizers(self):
+        """A test may not notice a report at the exit of a server, or from one node of several."""
+        if "ASAN_OPTIONS" in os.environ and self.logfile.is_file():
+            log = self.logfile.read_text(errors="replace")
+            report = re.search(r"^(==\d+==ERROR: \w+Sanitizer|\S+: runtime error: )(.*\n){1,60}", log, re.MULTILINE)
+            assert not report, report[0]
 
     def kill(self):
         return self.end(signal.SIGKILL)
@@ -124,6 +132,8 @@ class Server:
                 self.end(signal.SIGTERM if grace_s else signal.SIGKILL, grace_s or None)
             except subprocess.TimeoutExpired:
                 self.end(signal.SIGKILL)
+        else:
+            self.check_sanitizers()
 
     def words(self):
         """Its operational log."""
