@@ -196,7 +196,7 @@ export class GroupPosts {
    * @param {string} name @param {any} draft @param {import('../connection.js').Connection} connection
    */
   async #hold(name, draft, connection) {
-    const until = performance.now() + holdMsMax
+    const until = performance.now() + holdMsMax * (draft.isLast ? 2 : 1) // A leave may wait for a held removal.
     this.#holds.set(name, 'held')
     do {
       this.#parts.backlog.letInboxContinue() // The caller may be a message handler.
