@@ -30,6 +30,7 @@ onmessage = ({ data: { name, keys } }) => {
   const fail = () => postMessage(null)
   const opening = indexedDB.open(name)
   opening.onerror = fail
+  opening.onupgradeneeded = () => opening.transaction.abort()
   opening.onsuccess = () => {
     const transaction = opening.result.transaction('values')
     const requests = keys.map((key) => transaction.objectStore('values').get(key))

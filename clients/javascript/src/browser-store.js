@@ -19,19 +19,28 @@ export function browserStore (name) {
   let isLost = false
   const marker = `signet ${name}`  // in localStorage, which may outlive the database
   const { locks } = navigator  // only in secure contexts
-  const open = (kind = 'signet') => {
+  let mayCreate = true
+  /** IndexedDB creates every database that is opened. Without `create`, a missing one stays missing, and the result is undefined. */
+  function open (kind, create = false) {
     const opening = indexedDB.open(`${kind} ${name}`, 1)
-    opening.onupgradeneeded = () => opening.result.createObjectStore('values')
+    let isMissing = false
+    opening.onupgradeneeded = () => {
+      isMissing = !create
+      if (create) opening.result.createObjectStore('values')
+      else opening.transaction.abort()
+    }
     return settled(opening).catch((cause) => {
+      if (isMissing) return undefined
       throw cause.name === 'VersionError' ? new SignetError('store_too_new', `The database ${kind} ${name} has a later version`, { cause }) : cause
     })
   }
   async function findOwner () {
-    const opened = await open()
-    return settled(opened.transaction('values').objectStore('values').get('owner')).finally(() => opened.close())
+    const opened = await open('signet')
+    return opened && settled(opened.transaction('values').objectStore('values').get('owner')).finally(() => opened.close())
   }
-  async function withFiles (ask) {
-    const opened = await open('signet-files')
+  async function withFiles (ask, create = false) {
+    const opened = await open('signet-files', create && !isLost)
+    if (!opened) return undefined
     const transaction = opened.transaction('values', 'readwrite')
     const [result] = await Promise.all([settled(ask(transaction.objectStore('values'))), finished(transaction)]).finally(() => opened.close())
     return result
@@ -82,7 +91,8 @@ export function browserStore (name) {
   return {
     async load () {
       owner = hex(random(16))
-      database = await open()
+      database = await open('signet', mayCreate)
+      if (!database) throw missingStore()
       database.onclose = database.onversionchange = () => {
         isLost = true
         database.close()
@@ -99,7 +109,7 @@ export function browserStore (name) {
       wasLost = !keys.includes('identity') && attempt(() => localStorage.getItem(marker)) === 'used'
       if (keys.includes('identity')) attempt(() => localStorage.setItem(marker, 'used'))
       // A reload can fall between the writes of a file and of its row.
-      for (const id of await withFiles((files) => files.getAllKeys())) {
+      for (const id of await withFiles((files) => files.getAllKeys()) ?? []) {
         if (!keys.includes(`upload/${id}`) && await findOwner() === owner) await withFiles((files) => files.delete(id))
       }
       return Object.fromEntries(keys.map((key, i) => [key, whole[i]]).filter(([key]) => key !== 'owner'))
@@ -114,14 +124,16 @@ export function browserStore (name) {
       database?.close()
       onLost(new SignetError('taken_over', 'This tab was frozen'))
     },
+    allowCreation: (isAllowed) => { mayCreate = isAllowed },
     wasLost: () => wasLost,
     onLost: (listener) => { onLost = listener },
     async destroy () {
       attempt(() => localStorage.removeItem(marker))
-      for (const kind of ['signet-files', 'signet']) await settled(indexedDB.deleteDatabase(`${kind} ${name}`))
+      // An open tab may store another file until the main database is gone.
+      for (const kind of ['signet-files', 'signet', 'signet-files']) await settled(indexedDB.deleteDatabase(`${kind} ${name}`))
     },
     openIndex: async () => browserIndex(database, (changes, keyOf) => write(changes, keyOf).catch(explain), unlessLost),
-    keepFile: (id, file) => withFiles((files) => files.put(file, id)),
+    keepFile: (id, file) => withFiles((files) => files.put(file, id), true),
     findFile: (id) => withFiles((files) => files.get(id)),
     dropFile: (id) => withFiles((files) => files.delete(id)),
     isOwner: () => findOwner().then((present) => present === owner, () => false),
@@ -129,7 +141,7 @@ export function browserStore (name) {
 
     async close () {
       release()
-      database.close()
+      database?.close()
     }
   }
 }

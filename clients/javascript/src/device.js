@@ -37,7 +37,8 @@ import { closedError } from './values.js'
 
 /**
  * @typedef {import('./connection.js').Connection} Connection
- * @typedef {import('signet-client').Store & { wasLost?: () => boolean, onLost?: (listener: (error: SignetError) => void) => void }} OwnStore
+ * @typedef {import('signet-client').Store & { allowCreation?: (isAllowed: boolean) => void, wasLost?: () => boolean,
+ *   onLost?: (listener: (error: SignetError) => void) => void }} OwnStore
  */
 
 const closingMsMax = 5000
@@ -120,7 +121,8 @@ export class Device {
   }
 
   async load() {
-    const { create } = this
+    const { create, options } = this
+    this.store.allowCreation?.(Boolean(options.create !== false || options.identity || options.recoveryKey))
     this.state = await State.open(this.store)
     this.state.failed.then((error) => this.stop(error))
     this.store.onLost?.((error) => this.stop(error))

@@ -103,11 +103,12 @@ test('a deleted store ends its tabs, leaves no database, and is recovered', asyn
   const recoveryKey = await second.evaluate(() => me.makeRecoveryKey())
   await second.evaluate(() => me.close().then(() => Signet.deleteStore('wiped')))
   await sees(first, 'store_damaged missing')
-  assert.deepEqual(
-    (await first.evaluate(() => indexedDB.databases())).filter(({ name }) => name.endsWith('wiped')),
-    []
-  )
+  const databases = async () =>
+    (await first.evaluate(() => indexedDB.databases())).filter(({ name }) => name.endsWith('wiped'))
+  assert.deepEqual(await databases(), [])
+  // A tab that becomes the host just after the deletion opens the store in the same way.
   assert.equal(await load(second, { store: 'wiped', create: false }), 'store_damaged missing')
+  assert.deepEqual(await databases(), [])
   assert.equal(await load(second, { store: 'wiped', create: false, recoveryKey }), first.result)
 })
 
