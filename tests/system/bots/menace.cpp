@@ -25,8 +25,10 @@ std::string attempt(const char* what, long result) { return std::string{what} + 
   if (said == "hang")
     for (volatile bool forever = true; forever;) {}
   if (said == "leak")
-    for (;;)
-      std::memset(new char[1 << 20], 1, 1 << 20);
+    for (;;) {
+      char* volatile block = new char[1 << 20];  // otherwise an optimising compiler removes the loop
+      std::memset(block, 1, 1 << 20);
+    }
   if (said == "segfault")
     *static_cast<volatile int*>(nullptr) = 1;
   if (said == "flood")
