@@ -135,6 +135,7 @@ export class Unsends {
       await this.takeBack({ to: sent.to, group: sent.group, ...resent })
       resends.drop(link)
     }
+    if (sent.group) await messenger?.readInbox() // A removed author must fail before anything is erased.
     await this.#unsendEarlierLinks(sent)
     const { answered } = (await messenger?.takeBack(sent)) ?? {}
     const result = await this.#eraseOrAsk(sent)

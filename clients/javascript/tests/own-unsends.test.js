@@ -216,7 +216,7 @@ test('takeBack() of a post fails if its author has been removed from the group m
     return refresh.apply(this, given)
   })
   await assert.rejects(sent.takeBack(), { code: 'not_a_member' })
-  assert.deepEqual(texts(owner, id), ['post'])
+  assert.deepEqual([texts(owner, id), texts(member, id)], [['post'], ['post']])
 })
 
 test('erase() fails if the client closes before the cluster has the request to delete the copies', async (t) => {

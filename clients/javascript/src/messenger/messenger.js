@@ -218,9 +218,12 @@ export class Messenger {
     const { sender, self } = this.#parts
     const note = { what: 'back', link }
     const notes = group ? [this.groupPosts.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
-    const answered = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
+    const accepted = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
+    const deleteOwnCopy = () => this.history.takeBack(self.permalink, link)
+    // The author may have been removed from the group. The members then keep the post, and so does the author.
+    const answered = group ? accepted.then(deleteOwnCopy) : accepted
     mayBeUnawaited(answered) // The caller may fail before it waits for this.
-    await this.history.takeBack(self.permalink, link)
+    if (!group) await deleteOwnCopy()
     return { answered }
   }
 
