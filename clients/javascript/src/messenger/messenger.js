@@ -221,6 +221,7 @@ export class Messenger {
     const accepted = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
     const deleteOwnCopy = () => this.history.takeBack(self.permalink, link)
     // The author may have been removed from the group. The members then keep the post, and so does the author.
+    /** @type {Promise<unknown>} */
     const answered = group ? accepted.then(deleteOwnCopy) : accepted
     mayBeUnawaited(answered) // The caller may fail before it waits for this.
     if (!group) await deleteOwnCopy()
