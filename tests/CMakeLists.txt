@@ -141,7 +141,7 @@ signet_add_test(NAME gates COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/
   ${gated_binary})
 signet_add_test(NAME layers COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/layers.py ${PROJECT_SOURCE_DIR})
 signet_add_test(NAME links COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/links.py ${PROJECT_SOURCE_DIR})
-if(SIGNET_TEST_HOOKS)  # without them, the simulator is not built
+if(SIGNET_TEST_HOOKS AND SIGNET_QUICK_BUILD)  # other builds leave out the simulator or the optimised templates
   signet_add_test(NAME sources COMMAND ${PYTHON3} ${CMAKE_CURRENT_SOURCE_DIR}/gates/sources.py ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 endif()
 if(NOT SIGNET_SANITIZE)
