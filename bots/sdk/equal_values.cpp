@@ -13,7 +13,8 @@ bool structs_read_alike(capnp::DynamicStruct::Reader a, capnp::DynamicStruct::Re
   const auto is_same = [&](capnp::StructSchema::Field field) {
     return (!a.has(field) && !b.has(field)) || reads_alike(a.get(field), b.get(field));
   };
-  for (const auto field : a.getSchema().getNonUnionFields())
+  const auto fields = a.getSchema().getNonUnionFields(); // GCC 14 mistakes a temporary here for a dangling reference
+  for (const auto field : fields)
     if (!is_same(field))
       return false;
   const auto chosen = a.which(), other = b.which();
