@@ -115,7 +115,7 @@ void answer(const request_type& request, const std::vector<admin_route>& routes,
       return;
     }
     const bool only_reads = route->spec.exposure == route_exposure::with_link;
-    if (where == window::tcp && !(only_reads && is_local && route->admits(request[http::field::authorization].to_string())))
+    if (where == window::tcp && !(only_reads && is_local && route->admits(std::string{request[http::field::authorization]})))
       return refuse_command(out, http::status::forbidden,
                             {ec::not_authorized, "this needs a link that has not expired; on the node's machine, run: signet console"});
     if (!only_reads && request.count(http::field::origin) > 0) {  // a page, through somebody's tunnel to the socket
