@@ -23,7 +23,7 @@ struct problem_details {
   SIGNET_JSON_FIELDS(type, title, status, detail, code)
 };
 
-std::string title_of(unsigned status) { return http::obsolete_reason(http::int_to_status(status)).to_string(); }
+std::string title_of(unsigned status) { return std::string{http::obsolete_reason(http::int_to_status(status))}; }
 
 unsigned http_status_for(ec code) {
   switch (code) {
@@ -58,8 +58,8 @@ struct http_connection::parser final : http::basic_parser<true> {
     body_limit(std::numeric_limits<std::uint64_t>::max());
   }
   void on_request_impl(http::verb, text method, text to, int its_version, problem_code&) override {
-    request.method = method.to_string();
-    target = to.to_string();
+    request.method = std::string{method};
+    target = std::string{to};
     version = its_version;
   }
   void on_field_impl(http::field, text name, text content, problem_code&) override {
