@@ -95,7 +95,7 @@ std::optional<std::string> node::follow_journal(conversation& where, const waiti
   end_wait(where);
   if (value(wait.deadline) != 0) {
     const bots::timer_fired timer{std::string{bots::call_timer}, wait.deadline, to_bytes(as_bytes(wait.callees))};
-    (wait.blocks ? where.deadline : where.question_deadline) = {value(due), ++last_order_, timer, 0, 0, true};
+    (wait.blocks ? where.deadline : where.question_deadline) = waiting{value(due), ++last_order_, timer, 0, 0, true};
   }
   return std::nullopt;
 }
