@@ -219,6 +219,28 @@ test('takeBack() of a post fails if its author has been removed from the group m
   assert.deepEqual([texts(owner, id), texts(member, id)], [['post'], ['post']])
 })
 
+test('takeBack() by an author who was removed while offline leaves the post for members who have not read it', async (t) => {
+  const { open } = await start(t)
+  const [authorStore, readerStore] = [memoryStore(), memoryStore()]
+  const [owner, witness] = await Promise.all([open(), open()])
+  const [author, reader] = await Promise.all([open({ store: authorStore }), open({ store: readerStore })])
+  const { id } = await owner.createGroup('Team', [witness.permalink, author.permalink, reader.permalink])
+  await until(() => author.groups.length === 1 && reader.groups.length === 1)
+  await reader.close()
+  const sent = await author.send(id, 'post')
+  await has(owner, 'post')
+  await author.close()
+  await owner.changeGroup(id, { remove: [author.permalink] })
+  await owner.send(id, 'later')
+  await has(witness, 'later') // The room has forwarded the removal too.
+
+  const removed = await open({ store: authorStore })
+  await assert.rejects(removed.takeBack(sent), { code: 'not_a_member' })
+  const returned = await open({ store: readerStore })
+  await has(returned, 'later')
+  assert.deepEqual([texts(returned, id), texts(removed, id)], [['post', 'later'], ['post']])
+})
+
 test('erase() fails if the client closes before the cluster has the request to delete the copies', async (t) => {
   const { open } = await start(t)
   const [author, reader] = await Promise.all([open({ marks: false }), open({ marks: false })])
