@@ -324,7 +324,7 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.cause = std::move(content.what);
   out.timer_id = std::move(content.timer_id);
   if (!SIGNET_BUG("DEADLINE_ABANDONS"))
-    bots::waive_deadline(out, order.cause.letter != 0);
+    bots::waive_deadline(out, order.cause.letter != 0 || order.may_have_acted);
   return out;
 }
 

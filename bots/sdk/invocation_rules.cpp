@@ -97,10 +97,10 @@ wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms) {
   return value(deadline) <= delay_ms || deadline >= no_deadline ? deadline : wall_ms{value(deadline) - delay_ms};
 }
 
-void waive_deadline(turn_request& request, bool is_retry) {
+void waive_deadline(turn_request& request, bool has_started) {
   auto* mail = std::get_if<actor_mail>(&request.cause);
   if (mail != nullptr && mail->kind == mail_kind::call && mail->deadline <= request.now &&
-      request.contract >= contract_of_journals && (request.begun || request.attempt > 1 || is_retry))
+      request.contract >= contract_of_journals && (request.begun || request.attempt > 1 || has_started))
     mail->deadline = no_deadline;
 }
 

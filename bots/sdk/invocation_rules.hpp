@@ -69,7 +69,8 @@ bool is_rejection(std::string_view error);
 wall_ms with_delay(wall_ms deadline, std::uint64_t delay_ms);
 wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms);
 /// A callee that has begun is not stopped by the deadline. Call it when the request is otherwise complete.
-void waive_deadline(turn_request& request, bool is_retry);
+/// `has_started`: an earlier run may have acted, even if the request does not show that.
+void waive_deadline(turn_request& request, bool has_started);
 /// Why this result cannot end a turn with this request; nothing: it can.
 std::optional<std::string> validate_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
                                                    const turn_result& result);

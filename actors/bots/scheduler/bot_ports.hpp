@@ -217,6 +217,7 @@ struct run_bot_turn {
   std::optional<cause_content> content{};  ///< nothing: what the views say
   std::vector<bots::journal_step> journal{};
   bool has_checkpoints = false;
+  bool may_have_acted = false;  ///< in an earlier run; `marks.begun` says whether this run may act
   std::vector<bots::http_wanted> sent{};
   std::optional<bots::handler_cache_order> cache{};
 };

@@ -249,7 +249,8 @@ run_bot_turn order_for(const scheduler_context& context, const loaded_conversati
           .contract = context.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
           .marks = marks,
           .content = what.inputs->content,
-          .has_checkpoints = what.checkpoints && marks.begun};
+          .has_checkpoints = what.checkpoints && marks.begun,
+          .may_have_acted = where.party.work.begun.has_value()};
 }
 
 } // namespace signet

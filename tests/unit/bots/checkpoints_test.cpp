@@ -3,6 +3,8 @@
 #include "storage/views/checkpoint_rows.hpp"
 #include "tests/unit/bots/sdk_stage.hpp"
 
+#include <set>
+
 using namespace signet;
 using namespace signet::testing;
 
@@ -10,12 +12,14 @@ namespace {
 
 struct effect_service {
   std::string calls;
+  std::set<std::string> keys;
   bool is_down = false;
 } courier_service;
 
 void call_service(bots::context& c, const std::string& name) {
-  c.effect(name, [&](const std::string&) {
+  c.effect(name, [&](const std::string& key) {
     courier_service.calls += name;
+    courier_service.keys.insert(key);
     if (name == "!" && courier_service.is_down)
       throw bots::error{"down"};
     return "private result " + name;
@@ -25,7 +29,14 @@ void call_service(bots::context& c, const std::string& name) {
 } // namespace
 
 SIGNET_BOT(courier) {
-  on_text([](context& c) { c.tell("job", "a", c.text()); });
+  on_text([](context& c) { c.tell(c.text().starts_with('?') ? "caller" : "job", "a", c.text()); });
+  actor_kind("caller").on_text([](context& c) -> dialogue {
+    try {
+      c.reply(co_await c.call("job", "a", c.text().substr(1), 5s));
+    } catch (const call_failed&) {
+      c.reply("late");
+    }
+  });
   actor_kind("echo").on_text([](context& c) { c.reply("echo"); });
   auto& job = actor_kind("job");
   job.attempts(1);
@@ -39,6 +50,8 @@ SIGNET_BOT(courier) {
     for (const char step : std::string{c.text()})
       if (step == 'C')
         co_await c.timeout(c.all(c.sleep(1s), c.call("echo", "a", "", 3s), c.sleep(2s)), 5s);
+      else if (step == 'S')
+        co_await c.sleep(1s);
       else if (step == 'E')
         c.every("poll", 1s);
       else if (step == 'H')
@@ -70,6 +83,14 @@ struct courier_stage : sdk_stage {
   void work_until(std::string_view calls) {
     while (courier_service.calls != calls)
       BOOST_REQUIRE(work());
+  }
+  /// Runs this number of handlers and commits, and lets time pass whenever there is nothing to do.
+  void work_for(int steps) {
+    for (int step = 0; step < steps; ++step)
+      if (!work()) {
+        pass(1'000);
+        feed(bot_tick{});
+      }
   }
   void run_retention() {
     world.now = wall_ms{value(world.now) + 60'000};
@@ -277,6 +298,37 @@ BOOST_AUTO_TEST_CASE(a_turn_that_fails_below_level_4_continues_above_it) {
   s.advance(60'000);
   BOOST_TEST(courier_service.calls == "a!!bcc");
   BOOST_TEST((s.is_done() && s.count_leftovers() == 0U));
+}
+
+BOOST_AUTO_TEST_CASE(a_call_that_has_acted_completes_after_an_upgrade_that_outlasts_its_deadline) {
+  for (const auto& [script, effects] :
+       {std::pair<std::string, std::string>{"?ab", "ab"}, {"?aHb", "ab"}, {"?aSb", "ab"}, {"?aF", "auv"}}) {
+    bool has_acted = false;
+    for (int steps = 0; steps < 24; ++steps) {
+      BOOST_TEST_INFO_SCOPE(script << " is interrupted after " << steps << " steps");
+      courier_stage s{3};
+      courier_service.is_down = true;
+      s.say(0, script);
+      s.work_for(steps);
+      has_acted = !courier_service.calls.empty();
+      s.crash();
+      s.fetches.clear();
+      s.pass(10'000);
+      s.must_apply(level_raised_entry(4));
+      s.start();
+      for (s.advance(1'000); !s.fetches.empty();)
+        s.respond("");
+      s.advance(60'000);
+      BOOST_TEST(s.texts(0).size() == 1U);
+      if (courier_service.calls.empty())
+        continue;
+      BOOST_TEST(courier_service.calls.back() == effects.back());
+      BOOST_TEST(courier_service.keys.size() == effects.size());
+      BOOST_TEST((s.is_done() || s.dead_letters().size() == 1U), "the caller or the operator learns the outcome");
+      BOOST_TEST(s.replay(s.job) > 0U);
+    }
+    BOOST_TEST(has_acted);
+  }
 }
 
 BOOST_FIXTURE_TEST_CASE(a_cancelled_turn_does_not_wait_for_its_next_attempt, courier_stage) {

@@ -163,6 +163,10 @@ struct stage {
   void settle() {
     while (work()) {}
   }
+  void pass(std::uint64_t ms) {
+    now.steady = now.steady + ms;
+    now.wall = wall_ms{value(now.wall) + ms};
+  }
   void advance(std::uint64_t ms) {
     const auto end = now.steady + ms;
     for (settle(); wake <= end; settle()) {
@@ -196,10 +200,6 @@ private:
     const auto from = world.apply(std::move(entry));
     world.commit();
     return from;
-  }
-  void pass(std::uint64_t ms) {
-    now.steady = now.steady + ms;
-    now.wall = wall_ms{value(now.wall) + ms};
   }
   void take(propose_for_bot& order) { proposals.push_back(std::move(order)); }
   void take(const start_bot_host& order) {
