@@ -2,6 +2,7 @@
 import base64
 import os
 import pathlib
+import re
 import shutil
 import sys
 import time
@@ -124,6 +125,23 @@ class Disaster(MachinesCase):
         self.location = str(self.here / "backups")
         os.mkdir(self.location)
         self.survive()
+
+    def test_a_node_without_a_link_gets_its_new_link_key(self):
+        del self.machines[1:]
+        self.write_config("--backup", self.location)
+        self.finish(self.invite(0)[0])
+        shutil.copy(self.node.directory / "recovery.key", self.key)
+        config, removed = re.subn(r"(?m)^link = .*\n", "", self.node.conf.read_text())
+        self.assertEqual(removed, 1)
+        self.node.conf.write_text(config)
+        self.start_all()
+        wait_for("a verified backup", lambda: "backup_verified" in self.node.words(), 60)
+        wait_for("the recovery record", lambda: self.catalog("recovery_record"), 60)
+        self.node.lose_disk()
+        restore = "restore", self.location, "--config", "cluster.conf", "--passphrase-file", self.key, "--json"
+        link_key = lines(self.node.signet(*restore))[-1]["link_key"]
+        self.assertEqual(re.findall('(?m)^link_key = "(.*)"', self.node.conf.read_text()), [link_key])
+        self.start_all()
 
 
 if __name__ == "__main__":

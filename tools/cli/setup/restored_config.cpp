@@ -60,6 +60,16 @@ status check_majority(const std::string& file, const node_settings& settings, co
           fmt::join(voters, ", "), file));
 }
 
+/// A node without a link exchanges nothing, but its section may still name the key that was lost.
+status replace_own_link_key(const std::string& file, const node_settings& settings, const public_key& key) {
+  const auto* own = settings.own();
+  if (own == nullptr || own->link_key.value_or(key) == key)
+    return {};
+  return read_settings_text(file)
+      .and_then([&](const std::string& text) { return with_link_key(text, settings.name, key); })
+      .and_then([&](const std::string& config) { return write_config(file, config); });
+}
+
 /// Nodes that restore different backups get different secrets, and so cannot form a cluster.
 digest restore_secret(const backup_source& from, std::string_view purpose) {
   return hash(label::derived_key,
@@ -99,12 +109,13 @@ status exchange_link_keys(const std::string& file, const node_settings& settings
   });
   if (auto enough = check_majority(file, settings, from.backup.manifest()); !enough)
     return enough;
+  if (settings.link_listener().empty())
+    return replace_own_link_key(file, settings, link_key.public_half());
   // The mark lets a restore that fails later be repeated without the other nodes.
   const auto mark =
       "# The link keys were exchanged in restore " + restore_secret(from, "mark").hex().substr(0, 16) + ".\n";
   const auto text = read_settings_text(file);
-  if (!text || settings.link_listener().empty() ||
-      (text->find(mark) != text->npos && settings.own()->link_key == link_key.public_half()))
+  if (!text || (text->find(mark) != text->npos && settings.own()->link_key == link_key.public_half()))
     return text.map([](const auto&) {});
   const auto key = signing_key::from_seed(restore_secret(from, "inviter").raw);
   const auto token_of = [&](const cluster_node& node) {
