@@ -117,7 +117,8 @@ void member::restore(const member_options& options, const std::filesystem::path&
     throw finding("restoring: " + render(done.error()));
 }
 
-member::member(const member_options& options, steady_ms now, wall_ms wall) : node_{options.node}, older_{options.older} {
+member::member(const member_options& options, steady_ms now, wall_ms wall)
+  : node_{options.node}, older_{options.older}, level_{older_ ? options.frame.older_level : level_newest} {
   chance random{options.frame.seed, 12, options.node * 1'000 + options.life};
   replicator_options how;
   how.store = options_of(options);
@@ -125,7 +126,7 @@ member::member(const member_options& options, steady_ms now, wall_ms wall) : nod
   how.store.readers = readers_;
   how.store.window_bytes_max = options.frame.window_bytes_max;
   how.node = name_of(node_);
-  how.reads = older_ ? level_first : level_newest;
+  how.reads = level_;
   how.ship_above_entries = options.frame.ship_above_entries;
   random.fill(how.process.raw);
   how.first_forward = random.next();
@@ -142,7 +143,7 @@ void member::receive(std::size_t from, const wire_frame& frame) {
   auto decoded = peer::decode_frame(frame);
   if (!decoded)
     throw finding("a frame of a node cannot be read: " + render(decoded.error()));
-  if (older_ && std::holds_alternative<peer::vitals>(decoded->body))
+  if (level_ == level_first && std::holds_alternative<peer::vitals>(decoded->body))
     throw finding("a node of the release before is sent a frame that it does not know");
   if (auto* said = std::get_if<peer::consensus>(&decoded->body); said != nullptr && older_)
     said->is_commit_notice = said->commit_can_wait = false;

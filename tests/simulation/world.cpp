@@ -143,7 +143,9 @@ void world::run_until(micros end) {
 steady_ms world::steady(const node& x) const {
   return steady_ms{1'000 + static_cast<std::uint64_t>(static_cast<double>(now_) * x.speed / 1000)};
 }
-wall_ms world::wall(const node& x) const { return x.older ? machine_clock(x) : x.time->at(running_ms{value(steady(x))}); }
+wall_ms world::wall(const node& x) const {
+  return x.older && frame_.older_level == 1 ? machine_clock(x) : x.time->at(running_ms{value(steady(x))});
+}
 void world::look_at_clocks(node& x) {
   const auto heard = x.software->exchange_clocks(machine_clock(x), steady(x));
   clock_sight sight{running_ms{value(steady(x))}, machine_clock(x), false, heard.all};
