@@ -236,7 +236,7 @@ export class Outbox {
   }
 
   #makeBody (message, clusterId, lane) {
-    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, repeats, forDevice, quiet, admit, charters } = message
+    const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, repeats, forDevice, quiet, admit, charters, under } = message
     const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
     const bytes = unbase64(message.body)
@@ -244,7 +244,7 @@ export class Outbox {
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
     const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes })
     const object = group
-      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters })) }
+      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under })) }
       : { type: privateType, contentType: forDevice ? restrictedType : membership ?? (quiet && 'quiet'), body: box }
     return makeBody({ object: merged(cargo, object), ...place })
   }

@@ -155,6 +155,24 @@ test('a removal that has lost against a demotion stays void on a device that rea
   assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
 })
 
+test('a removal that has lost against a demotion stays void on a device that cannot decrypt it', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, deviceOf, viewOf, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
+  await agree([ann, bob, cat], [ann, bob])
+  await has(tablet, 'post 6')
+  await tablet.close()
+  await loseRemoval(t, group)
+  await bob.changeGroup(id, { promote: links(ann) })
+  await cat.send(bob.permalink, 'afterwards')
+  await Promise.all([ann.close(), bob.close(), cat.close()])
+  t.mock.method(Object.getPrototypeOf(deviceOf(bob).messenger.groupKeys), 'find', () => undefined)
+  const returned = await open(tablet.store)
+  await has(returned, 'afterwards')
+  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
+})
+
 test('a member who is newer than the backup learns of a removal that could not reach them', async (t) => {
   const { open, agree, backUp, restore, operate, viewOf, id, ann, bob, cat } = await startGroup(t)
   await operate('member', 'admission', 'closed') // so that Ann cannot publish Eve's identity again

@@ -45,8 +45,9 @@ export class GroupNotes {
    * Nodes know who is in a group, so its changes are repeated outside the box, for a device that has lost the key.
    * Returns whether the message that cannot be decrypted was such a change.
    * @param {unknown} membership @param {Facts} facts @param {Standing} standing
+   * @param {number} [under] for a proposal, the number of its charter
    */
-  async takeMembership(membership, facts, standing) {
+  async takeMembership(membership, facts, standing, under) {
     const { rosters, charters, groupSync } = this.#parts
     const [, suffix, count] = /^removed ([0-9a-f]{32}) (\d{1,10})$/.exec(String(membership)) ?? []
     const id =
@@ -56,7 +57,8 @@ export class GroupNotes {
     const bot = facts.group ? facts.to : rosters.get(id).bot
     const [[who, own]] = unpacked(bytes)
     const isOwnEntry = who === facts.from && bytes.length === entryBytes
-    const note = isOwnEntry && !isIn(own) ? { what: 'leave', count: own } : { what: 'roster', group: id, name: '', bot }
+    const note =
+      isOwnEntry && !isIn(own) ? { what: 'leave', count: own } : { what: 'roster', group: id, name: '', bot, under }
     await this.takeNote(note, bytes, facts, standing)
     // A new name may have been in the box.
     if (rosters.isMember(id) && note.what === 'roster') groupSync.ask(id, facts.from)

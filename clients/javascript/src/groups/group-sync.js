@@ -58,12 +58,13 @@ export class GroupSync {
     return [[self.permalink, rosters.get(id).counts[self.permalink]]]
   }
 
-  /** @param {string} id @param {Entry[]} entries @param {object} [fields] @param {object} [admit] for the room */
+  /** @param {string} id @param {Entry[]} entries @param {Record<string, any>} [fields] @param {object} [admit] for the room */
   postEntries(id, entries, fields, admit) {
     const bytes = packed(entries.length > 0 ? entries : this.#ownEntry(id))
     return this.#parts.groupPosts.postNote(id, { ...this.#rosterNote(id), ...fields }, bytes, {
       membership: base64(bytes),
-      admit
+      admit,
+      under: fields?.under
     })
   }
 

@@ -260,6 +260,7 @@ export class Posts {
         outside,
         box: unbase64(say.text),
         membership: typeof say.membership === 'string' ? say.membership : '',
+        under: Number.isSafeInteger(say.under) ? say.under : undefined,
         charterNote: say.charters && { what: 'charter', charters: say.charters, proposal: Boolean(say.admit) },
         repeats: Array.isArray(say.repeats) ? say.repeats.filter(isHexId) : []
       }
@@ -293,7 +294,7 @@ export class Posts {
     const isAfterJoining = !(position <= self.stored.joined?.old)
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
-    const { entry, outside, box, membership, repeats, charterNote } = checked
+    const { entry, outside, box, membership, under, repeats, charterNote } = checked
     const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
       void receiver.refuse(outside, reason, what)
     const isKept = wasHeld && (await history.find(outside.link))
@@ -314,7 +315,7 @@ export class Posts {
     post.wasMember = wasMember === 'yes'
     if (key?.group !== id) {
       if (wasHeld) return false
-      if (membership && (await groupNotes.takeMembership(membership, outside, standing))) return true
+      if (membership && (await groupNotes.takeMembership(membership, outside, standing, under))) return true
 
       if (isAfterJoining) groupKeys.ask(id, post.key, outside.from)
       if (entry.object.file.length > 0) await this.#holdFile(outside)
