@@ -139,9 +139,9 @@ test('a proposal takes effect after a removed device has repeated a known charte
   assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
 })
 
-test('a removal that has lost against a demotion stays void on a device that reads it after a new promotion', async (t) => {
-  const group = await startGroup(t)
-  const { open, agree, viewOf, id, ann, bob, cat } = group
+/** Returns a device of Bob that was offline while Ann's removal of Cat became void and Ann was promoted again. */
+async function missVoidRemoval(t, group) {
+  const { open, agree, id, ann, bob, cat } = group
   await ann.changeGroup(id, { promote: links(bob) })
   const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
   await agree([ann, bob, cat], [ann, bob])
@@ -149,6 +149,13 @@ test('a removal that has lost against a demotion stays void on a device that rea
   await tablet.close()
   await loseRemoval(t, group)
   await bob.changeGroup(id, { promote: links(ann) })
+  return tablet
+}
+
+test('a removal that has lost against a demotion stays void on a device that reads it after a new promotion', async (t) => {
+  const group = await startGroup(t)
+  const { open, viewOf, id, ann, bob, cat } = group
+  const tablet = await missVoidRemoval(t, group)
   await bob.send(id, 'afterwards')
   const returned = await open(tablet.store)
   await has(returned, 'afterwards')
@@ -157,14 +164,8 @@ test('a removal that has lost against a demotion stays void on a device that rea
 
 test('a removal that has lost against a demotion stays void on a device that cannot decrypt it', async (t) => {
   const group = await startGroup(t)
-  const { open, agree, deviceOf, viewOf, id, ann, bob, cat } = group
-  await ann.changeGroup(id, { promote: links(bob) })
-  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
-  await agree([ann, bob, cat], [ann, bob])
-  await has(tablet, 'post 6')
-  await tablet.close()
-  await loseRemoval(t, group)
-  await bob.changeGroup(id, { promote: links(ann) })
+  const { open, deviceOf, viewOf, ann, bob, cat } = group
+  const tablet = await missVoidRemoval(t, group)
   await cat.send(bob.permalink, 'afterwards')
   await Promise.all([ann.close(), bob.close(), cat.close()])
   t.mock.method(Object.getPrototypeOf(deviceOf(bob).messenger.groupKeys), 'find', () => undefined)
