@@ -61,7 +61,7 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forPerson({ to, tag, privacy, version, sealed, forDevice, isQuiet }) {
+  #forPerson({ to, tag, privacy, version, sealed, forDevice, forVersions, isQuiet }) {
     const { readers, self, objectKeys, events } = this.#parts
     const { versions, keys, unable, isPrivate, isBot, readsNotes } = readers.of(to)
     if (readers.isOffered && versions === 0)
@@ -84,6 +84,12 @@ export class Encryption {
     this.#parts.keyRequests.noteAddressed(to)
     if (forDevice) return this.#forDevice(to, forDevice, sealed)
     const ours = readers.of(self.permalink)
+    // A key that opens earlier posts must not reach a device that was recovered while its note was queued.
+    if (forVersions < versions + ours.versions)
+      throw new SignetError('not_private', 'The devices have changed since a key was queued; it was not sent', {
+        to,
+        reason: 'stale_key'
+      })
     const audience = digestOf(keys, ours.able)
     if (sealed?.audience === audience) return { sealed }
     // The versions of an object share a key for as long as they go to the same devices.

@@ -9,7 +9,7 @@ import { isHexId, textOf, wrong } from './values.js'
  * A queued message, with its body in base64. `isQuiet`: it is internal to the client. `quiet`: whose devices it does not wake.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
  *   expires?: number, privacy?: string, group?: string, sealed?: import('./encryption.js').StoredKey, isQuiet?: boolean, membership?: string, forDevice?: string,
- *   quiet?: string, admit?: object, under?: number, queueId?: string, isLast?: boolean,
+ *   quiet?: string, admit?: object, under?: number, queueId?: string, isLast?: boolean, forVersions?: number,
  *   replaces?: string, file?: string, version?: import('signet-client').Version }} Draft
  *
  * A draft with what the outbox has added to it.

@@ -8,7 +8,7 @@ import { nameOfKey } from '../src/box.js'
 import { Connection } from '../src/connection.js'
 import { hex, random, ready, unhex } from '../src/crypto.js'
 import { Handover } from '../src/messenger/handover.js'
-import { has, messengers, rowsOf, texts } from './messengers.js'
+import { has, messengers, rowsOf, texts, watchDevices } from './messengers.js'
 import { closeWhenProved, start } from './restores.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 
@@ -132,7 +132,33 @@ test('a device that missed its handover does not invalidate the earlier posts of
   assert.deepEqual(texts(found, id), ['as a member', 'afterwards'])
 })
 
+test('a queued repetition of a group key reaches no device that was recovered meanwhile', async (t) => {
+  const deviceOf = watchDevices(t)
+  const open = messengers(t, node)
+  const [store, foundStore] = [memoryStore(), memoryStore()]
+  const [owner, anna, ben] = [
+    await open({ marks: false }),
+    await open({ marks: false }),
+    await open({ store, marks: false })
+  ]
+  const recoveryKey = await anna.makeRecoveryKey()
+  const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
+  await owner.send(id, 'before the recovery')
+  await Promise.all([has(anna, 'before the recovery'), has(ben, 'before the recovery')])
+  t.mock.method(deviceOf(ben).sender, 'flush', async () => {})
+  const interrupted = assert.rejects(ben.send(id, 'queued'), { code: 'closed' })
+  await until(async () => (await rowsOf(store, 'out/')).some(({ isGroupKey }) => isGroupKey))
+  await Promise.all([ben.close(), anna.close(), interrupted])
+  const [{ secret }] = await rowsOf(store, 'groupkey/')
+  const found = await open({ store: foundStore, recoveryKey })
+  await open({ store })
+  await has(found, 'queued')
+  assert.deepEqual(texts(found), ['queued'])
+  assert.ok((await rowsOf(foundStore, 'groupkey/')).every((key) => key.secret !== secret))
+})
+
 test('a recovery with history lists a post whose key was erased with the member who made it', async (t) => {
+  const deviceOf = watchDevices(t)
   const open = messengers(t, node)
   const [phone, owner, ben] = [await open({ marks: false }), await open({ marks: false }), await open({ marks: false })]
   const { id } = await owner.createGroup('Care', [phone.permalink, ben.permalink])
@@ -140,7 +166,10 @@ test('a recovery with history lists a post whose key was erased with the member 
   const recoveryKey = await phone.makeRecoveryKey({ history: true })
   await ben.send(id, 'makes a key')
   await has(owner, 'makes a key')
+  // In a large group, and with release 0.3.0, the author does not repeat the key.
+  const notes = t.mock.method(deviceOf(owner).sender, 'note', async () => {}).mock
   const post = await owner.send(id, 'uses that key')
+  notes.restore()
   await has(phone, 'uses that key')
   await Promise.all([phone.close(), ben.close()])
   node.signet(['member', 'erase', ben.permalink, '--data', node.path('data')])

@@ -11,6 +11,8 @@ import { changesOf, membersOf } from './rosters.js'
 const lifetimeMs = 7 * dayMs
 /** In larger groups some device announces a key nearly every day, so a device that has lost one has to ask for it. */
 const followsAnnouncementsMax = 32
+/** In larger groups, a note from every author to every member would cost far more than the posts. */
+const repeatsKeysMax = 32
 
 /** @type {(one: any, other: any) => boolean} */
 const isNewer = (one, other) => ((one.position ?? 0) - (other.position ?? 0) || one.came - other.came) > 0
@@ -97,7 +99,7 @@ export class GroupKeys {
       Math.abs(Date.now() - key.made) < lifetimeMs &&
       devices.includes(key.by)
     const existing = state.under('groupkey/').find(([, key]) => fits(key))?.[1]
-    if (existing && !existing.devices) this.#put({ ...existing, devices: devices.map(fingerprintOf) })
+    if (existing && !existing.devices) this.#adopt(existing, members, devices)
     if (existing) return unhex(existing.secret)
     const secret = random(32)
     const fields = { group, audience, announced, changes: changesOf(roster), version: charters.versionOf(group) }
@@ -105,6 +107,24 @@ export class GroupKeys {
     this.#put({ ...fields, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
     for (const who of members) sender.note(who, { what: 'key', ...fields }, secret, { isGroupKey: true })
     return secret
+  }
+
+  /**
+   * Precedes this device's first post with another device's key. An erasure of the key's maker deletes their notes, but not this post,
+   * so the author sends the key too.
+   * @param {any} key @param {string[]} members @param {string[]} devices
+   */
+  #adopt(key, members, devices) {
+    const { sender, readers, self } = this.#parts
+    const { group, changes, version, secret, by } = key
+    this.#put({ ...key, devices: devices.map(fingerprintOf) })
+    const others = members.filter((who) => !readers.of(who).able.includes(by))
+    if (members.length > repeatsKeysMax || !others.includes(self.permalink)) return
+    const note = { what: 'key', group, changes, version, isResent: true }
+    for (const who of others) {
+      const forVersions = readers.of(who).versions + readers.of(self.permalink).versions
+      sender.note(who, note, unhex(secret), { isGroupKey: true, forVersions })
+    }
   }
 
   /**

@@ -94,13 +94,14 @@ export function entitlement(model, device, message) {
 const isErased = ({ sender, recipient }) => [sender.person, recipient].some((each) => each?.erasedAt < Infinity)
 
 /**
- * Whether a member who may have made the key of a post was erased before this device was recovered, which deleted the message with that key.
- * @param {Model} model @param {Device} device @param {Message} message
+ * Whether a member who may have made the key of a post was erased, which deleted the message with that key. An older client does not
+ * repeat another member's key.
+ * @param {Model} model @param {Message} message
  */
-function mayKeyBeErased(model, device, message) {
+function mayKeyBeErased(model, message) {
   const wasErased = (/** @type {{ person: Person }} */ { person }) =>
-    person.erasedAt < device.addedAt && isAddressed(model, message, person, 'possibly')
-  return entitlement(model, device, message) === 'recovery-key' && message.group.memberships.some(wasErased)
+    person.erasedAt < Infinity && isAddressed(model, message, person, 'possibly')
+  return !message.sender.isCurrent && message.group.memberships.some(wasErased)
 }
 
 /**
@@ -123,7 +124,7 @@ export function permittedLosses(model, device, message) {
   const losses = []
   if (age > ttl || today > message.expiresDay || isErased(message)) losses.push('deleted')
   // Retention also deletes the message with the group key, which is older than the posts that use it.
-  if (isRestored || (message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, device, message))))
+  if (isRestored || (message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, message))))
     losses.push('no-key')
   return /** @type {any} */ (losses)
 }
