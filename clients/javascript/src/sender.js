@@ -45,6 +45,7 @@ export class Sender {
     'report',
     'resends',
     'restore',
+    'rooms',
     'self',
     'state',
     'stop',
@@ -330,7 +331,10 @@ export class Sender {
     if (!tail || found?.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#parts.emit('healed', { to })
-    for (const message of found.doubtful ?? []) this.#refuse(message, mayHaveBeenSent(message))
+    for (const message of found.doubtful ?? []) {
+      this.#refuse(message, mayHaveBeenSent(message))
+      this.#parts.rooms?.noteDropped(message)
+    }
     if (tail.n < found.from) return
     this.#parts.proposals?.dropEarlier(to)
     // Files and posts wait outside the outbox. They are dropped in the write that moves the lane, or a restart would send them.

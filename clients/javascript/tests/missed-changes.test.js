@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { has, texts, watchDevices } from './messengers.js'
+import { has, rowsOf, texts, watchDevices } from './messengers.js'
 import { start } from './restores.js'
 import { until } from './support.js'
 
@@ -132,3 +132,35 @@ test('adding a person twice at the same time adds them', async (t) => {
   await owner.send(id, 'added')
   await has(member, 'added')
 })
+
+for (const change of ['addition', 'leave']) {
+  test(`a restored store that restarts during its first ${change} completes it`, async (t) => {
+    const deviceOf = watchDevices(t)
+    const { open } = await start(t)
+    const [store, backup] = [memoryStore(), memoryStore()]
+    const [owner, member, other] = await Promise.all([open({ store }), open(), open()])
+    const { id } = await owner.createGroup('Team', [member.permalink])
+    await owner.close()
+    await backup.write(await store.load())
+    const later = await open({ store })
+    await later.send(id, 'after the backup')
+    await later.close()
+
+    const restored = await open({ store: backup })
+    await has(restored, 'after the backup')
+    t.mock.method(deviceOf(restored).sender, 'flush', async () => {})
+    const call = change === 'leave' ? restored.leaveGroup(id) : restored.changeGroup(id, { add: [other.permalink] })
+    const interrupted = assert.rejects(call, { code: 'closed' })
+    await until(
+      async () =>
+        (await rowsOf(backup, 'out/')).some(({ group }) => group) && (await rowsOf(backup, 'wish/')).length === 0
+    )
+    await Promise.all([restored.close(), interrupted])
+    await open({ store: backup })
+    if (change === 'leave')
+      return until(() => !isListed(member, owner) && member.groups[0].admins.includes(member.permalink))
+    await until(() => isListed(member, other))
+    await member.send(id, 'welcome')
+    await has(other, 'welcome')
+  })
+}

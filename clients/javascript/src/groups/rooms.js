@@ -1,7 +1,8 @@
+import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { draftOf } from '../message.js'
 import { runQuery } from '../queries.js'
-import { attempt, dayMs, inParts, textOf } from '../values.js'
+import { attempt, dayMs, inParts, mayBeUnawaited, textOf } from '../values.js'
 import { entriesAPost } from './roster-entries.js'
 import { formerMembersOf, membersOf } from './rosters.js'
 
@@ -12,16 +13,22 @@ const redeployAdvice = 'Ask the operator to deploy the current room bot: signet 
 export const refusalIn = ({ type, bytes, private: isPrivate }) =>
   type === 'Refusal' && !isPrivate ? attempt(() => JSON.parse(textOf(bytes)).sentence) : undefined
 
-/** Tells the room of a group to whom it forwards posts, and who may change that. The room has no say in who can read them. */
+/**
+ * Tells the room of a group to whom it forwards posts, and who may change that. The room has no say in who can read them.
+ * Durable: `droppedChange/ID`, whom the dropped requests would have admitted.
+ */
 export class Rooms {
   static uses = /** @type {const} */ ([
     'attachment',
     'charters',
+    'groupSync',
     'history',
     'lateMembers',
+    'messenger',
     'report',
     'rosters',
-    'sender'
+    'sender',
+    'state'
   ])
 
   #parts
@@ -76,6 +83,33 @@ export class Rooms {
       ({ link }) => (this.#requests = [...this.#requests.slice(-requestsKeptMax), { id, link }]),
       () => {} // The post that accompanies each request is refused too, and leads to a repair.
     )
+  }
+
+  /**
+   * A restored store drops the messages that it may have sent since its backup. If this one is part of a change, the roster already
+   * has that change, but the room and the members may not.
+   * @param {import('../message.js').Draft} message
+   */
+  noteDropped({ type, body, isQuiet, group, membership }) {
+    const { state, messenger } = this.#parts
+    const isRequest = isQuiet && ['Leave', 'Admit'].includes(type)
+    if (!isRequest && !(group && membership)) return
+    const { room: id, add = [] } = isRequest ? JSON.parse(textOf(unbase64(body))) : { room: group }
+    state.set({ [`droppedChange/${id}`]: [...(state.get(`droppedChange/${id}`) ?? []), ...add] })
+    mayBeUnawaited(messenger.readInbox().then(() => this.replaceDropped()))
+  }
+
+  /** The inbox has been read, so the present roster can be sent in place of the dropped messages. */
+  replaceDropped() {
+    const { state, rosters, lateMembers, groupSync, charters } = this.#parts
+    for (const [id, added] of state.under('droppedChange/')) {
+      state.set({ [`droppedChange/${id}`]: null })
+      if (!rosters.isMember(id)) groupSync.repeatLeave(id)
+      else {
+        if (charters.isAdmin(id)) lateMembers.add(id, added)
+        groupSync.requestRepair(id)
+      }
+    }
   }
 
   /** Rejects if the room lets only the creator of a group admit members. @param {string} id */

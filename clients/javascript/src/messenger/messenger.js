@@ -127,6 +127,7 @@ export class Messenger {
     this.handover.caughtUp()
     this.unconfirmed.dropExpired()
     this.proposals.resume()
+    this.rooms.replaceDropped()
     this.charters.watchAdmins()
     this.groupSync.introduceDevice()
     for (const { id } of this.#hasMissedMessages ? this.rosters.all : []) this.groupSync.ask(id)
