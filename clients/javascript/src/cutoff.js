@@ -24,20 +24,24 @@ const entriesMax = 64
 const tagOf = (device, secret) => hex(hash('cutoff', unhex(device), secret).subarray(0, 8))
 /** @type {(id: string) => Uint8Array} */
 const shortBytes = (id) => unhex(fingerprintOf(id).padEnd(32, '0'))
+/** What stands for a charter in place of a link. @param {string} signature */
+const linkOfCharter = (signature) => hex(hash('cutoff', signature))
 
 /**
  * Identities are public, so the entry for a lane to another person is tagged with a key that only a device of that person can compute.
  * @param {string} device the one that is removed
- * @param {{ snapshot: SnapshotId, links: string[], open: Tail[], hidden: (Tail & { devices: string[] })[], isComplete: boolean, bytesMax: number }} what
- *   `links`: single messages. `open`: lanes whose entries anybody may find.
+ * @param {{ snapshot: SnapshotId, links: string[], charters: string[], open: Tail[], hidden: (Tail & { devices: string[] })[],
+ *   isComplete: boolean, bytesMax: number }} what
+ *   `links`: single messages. `charters`: their signatures. `open`: lanes whose entries anybody may find.
  */
-export function makeCutoff(device, { snapshot, links, open, hidden, isComplete, bytesMax }) {
+export function makeCutoff(device, { snapshot, links, charters, open, hidden, isComplete, bytesMax }) {
   const pair = readingPair()
   /** @type {(secret: Uint8Array, tail: { n: number, link: string }) => Uint8Array} */
   const entry = (secret, { n, link }) => join(unhex(tagOf(device, secret)), number(n, 8), shortBytes(link))
+  const single = (/** @type {string} */ link) => entry(unhex(link), { n: 0, link })
   const entries = [
     ...open.map((tail) => entry(unhex(tail.to), tail)),
-    ...links.map((link) => entry(unhex(link), { n: 0, link })),
+    ...links.map(single),
     ...hidden.flatMap((tail) => tail.devices.map((each) => entry(sharedKey(asReadingKey(each), pair.secret), tail)))
   ]
   const count = Math.min(entriesMax, Math.floor((bytesMax - headBytes) / entryBytes))
@@ -48,7 +52,7 @@ export function makeCutoff(device, { snapshot, links, open, hidden, isComplete, 
     number(snapshot.revision, 8),
     shortBytes(snapshot.root),
     flags,
-    ...entries.slice(0, count)
+    ...[...entries, ...charters.map(linkOfCharter).map(single)].slice(0, count)
   )
 }
 
@@ -77,20 +81,30 @@ export function cutoffOf(versions, device) {
   return last < 0 ? undefined : readCutoff(versions[last + 1]?.cutoff)
 }
 
+/** @typedef {NonNullable<ReturnType<typeof readCutoff>>} Cutoff */
+
+/** @param {Cutoff} cutoff @param {string} device @param {Uint8Array | undefined} secret */
+function findEntry({ entries }, device, secret) {
+  const wanted = secret && tagOf(device, secret)
+  return entries.find(({ tag }) => tag === wanted)
+}
+
+/** @type {(cutoff: Cutoff, device: string, link: string) => boolean} */
+const hasLink = (cutoff, device, link) => findEntry(cutoff, device, unhex(link))?.link === fingerprintOf(link)
+
+/** @type {(cutoff: Cutoff, device: string, signature: string) => boolean} */
+export const hasCharter = (cutoff, device, signature) => hasLink(cutoff, device, linkOfCharter(signature))
+
 /**
- * @param {NonNullable<ReturnType<typeof readCutoff>>} cutoff
+ * @param {Cutoff} cutoff
  * @param {import('./message.js').Facts} message of the removed device
  * @param {{ pair?: import('./reading-keys.js').ReadingPair, wasDevice: boolean }} reader
  *   `pair`: for a hidden entry. `wasDevice`: the reader would have an entry if the lane existed.
  * @returns {Standing}
  */
 export function standingIn(cutoff, { device, to, n, link }, { pair, wasDevice }) {
-  const find = (/** @type {Uint8Array | undefined} */ secret) => {
-    const wanted = secret && tagOf(device, secret)
-    return cutoff.entries.find(({ tag }) => tag === wanted)
-  }
-  if (find(unhex(link))?.link === fingerprintOf(link)) return 'proven'
-  const tail = find(pair ? attempt(() => sharedKey(cutoff.publicKey, pair.secret)) : unhex(to))
+  if (hasLink(cutoff, device, link)) return 'proven'
+  const tail = findEntry(cutoff, device, pair ? attempt(() => sharedKey(cutoff.publicKey, pair.secret)) : unhex(to))
   if (!tail) return cutoff.isComplete && wasDevice ? 'after' : 'unknown'
   if (n < tail.n) return 'before'
   return n === tail.n && tail.link === fingerprintOf(link) ? 'proven' : 'after'

@@ -1,4 +1,4 @@
-import { cutoffOf, makeCutoff, standingIn } from './cutoff.js'
+import { cutoffOf, hasCharter, makeCutoff, standingIn } from './cutoff.js'
 import { SignetError } from './errors.js'
 import { ignoring, isHexId } from './values.js'
 
@@ -23,7 +23,7 @@ async function lanesOf(connection, device) {
 
 /** Writes the cutoff when this identity removes a device, and applies the cutoffs of others to their messages. */
 export class Removals {
-  static uses = /** @type {const} */ (['account', 'directory', 'readers', 'rosters', 'self'])
+  static uses = /** @type {const} */ (['account', 'charters', 'directory', 'readers', 'rosters', 'self'])
 
   #parts
 
@@ -37,7 +37,7 @@ export class Removals {
    * @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how
    */
   async describe(connection, removed, { links, bytesMax }) {
-    const { account, directory, readers, self, rosters } = this.#parts
+    const { account, charters, directory, readers, self, rosters } = this.#parts
     const first = await lanesOf(connection, removed)
     if (!first) return undefined
     await readers.refresh(
@@ -56,11 +56,27 @@ export class Removals {
     return makeCutoff(removed, {
       snapshot: { revision: account.known.highest, root: account.known.root },
       links,
+      charters: charters?.needingProof(removed) ?? [],
       open: open.flatMap((to) => lanes.find((each) => each.to === to) ?? unused(to)),
       hidden: others.map((tail) => ({ ...tail, devices: devicesOf(tail.to) })),
       isComplete: complete && lanes.length === first.lanes.length,
       bytesMax
     })
+  }
+
+  /**
+   * Those of the charters in a removed device's note that its removal names.
+   * @param {any[]} claimed @param {import('./message.js').Facts} facts
+   */
+  provenCharters(claimed, { from, device }) {
+    const cutoff = cutoffOf(this.#parts.directory.versions(from), device)
+    return claimed.filter(
+      (each) =>
+        cutoff &&
+        each?.device === device &&
+        typeof each.signature === 'string' &&
+        hasCharter(cutoff, device, each.signature)
+    )
   }
 
   /** @param {import('./message.js').Facts} facts @returns {import('./cutoff.js').Standing} */

@@ -4,52 +4,10 @@ import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { signCharter } from '../src/groups/charter.js'
 import { packed } from '../src/groups/roster-entries.js'
-import { changeAnswers, has, rowsOf, texts, watchDevices } from './messengers.js'
-import { replaceRoomBot, silentUrl, start } from './restores.js'
+import { links, startGroup } from './admins-support.js'
+import { changeAnswers, has, rowsOf, texts } from './messengers.js'
+import { replaceRoomBot, silentUrl } from './restores.js'
 import { until } from './support.js'
-
-const links = (...people) => people.map(({ permalink }) => permalink)
-
-/** Ann has created a group with Bob and Cat, who succeed her in this order. Dan is not in it. */
-async function startGroup(t) {
-  const started = await start(t)
-  const deviceOf = watchDevices(t)
-  const open = async (store = memoryStore(), more = {}) =>
-    Object.assign(await started.open({ marks: false, store, ...more }), { store })
-  const [ann, bob, cat, dan] = await Promise.all([open(), open(), open(), open()])
-  const { id } = await ann.createGroup('Team', links(bob, cat))
-  const operate = (...args) => started.node.run([...args, '--data', started.node.path('data')])
-  const viewOf = (me) => me.groups.find((group) => group.id === id)
-  let round = 0
-  /** Waits until exactly these people know each other as members, and read each other's posts. */
-  async function agree(members, admins, name = 'Team') {
-    const wanted = JSON.stringify([links(...members).sort(), links(...admins), name])
-    await until(() =>
-      members.map(viewOf).every((group) => JSON.stringify([group?.members, group?.admins, group?.name]) === wanted)
-    )
-    const posts = members.map(() => `post ${++round}`)
-    await Promise.all(members.map((me, i) => me.send(id, posts[i])))
-    for (const me of members) for (const post of posts) await has(me, post)
-  }
-  /** The room gets the first steps of these changes together, and neither admin knows of the other's. */
-  async function concurrently(...changes) {
-    await operate('bot', 'pause', 'room')
-    const results = []
-    for (const [me, change] of changes) {
-      results.push(
-        me.changeGroup(id, change).then(
-          () => 'done',
-          ({ code }) => code
-        )
-      )
-      await until(async () => (await rowsOf(me.store, 'unconfirmed/')).length > 0)
-    }
-    await operate('bot', 'resume', 'room')
-    return Promise.all(results)
-  }
-  await agree([ann, bob, cat], [ann])
-  return { ...started, open, deviceOf, operate, viewOf, agree, concurrently, id, ann, bob, cat, dan }
-}
 
 test('a second admin renames the group, adds a member and removes the creator, and a recovery restores that', async (t) => {
   const { open, agree, viewOf, errors, id, ann, bob, cat, dan } = await startGroup(t)
@@ -88,90 +46,6 @@ test('concurrent changes by two admins converge', async (t) => {
   assert.deepEqual([...results].sort(), ['done', 'not_authorized'])
   const remaining = admins.filter((each) => each !== (results[0] === 'done' ? bob : ann))
   await agree(remaining, remaining, 'Crew')
-})
-
-/** Ann proposes to remove Cat, but Bob's demotion of Ann reaches the room first. */
-async function loseRemoval(t, { deviceOf, id, ann, bob, cat }) {
-  const { groupPosts } = deviceOf(ann).messenger
-  const postNote = groupPosts.postNote.bind(groupPosts)
-  t.mock.method(groupPosts, 'postNote', async (group, fields, ...rest) => {
-    if (fields.proposal) await bob.changeGroup(id, { demote: links(ann) })
-    return postNote(group, fields, ...rest)
-  })
-  await assert.rejects(ann.changeGroup(id, { remove: links(cat) }), { code: 'not_authorized' })
-}
-
-test('a removal that has lost against a demotion stays void after the demoting device is removed', async (t) => {
-  const group = await startGroup(t)
-  const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = group
-  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
-  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
-  await agree([ann, bob, cat, dan], [ann, bob])
-  await dan.close()
-  await loseRemoval(t, group)
-  await bob.send(id, 'the last post of this device') // The removal proves only the last batch.
-  const { key } = deviceOf(bob).self
-  await bob.close()
-  await tablet.removeDevice(key)
-  await tablet.send(id, 'afterwards')
-  const returned = await open(dan.store)
-  await has(returned, 'afterwards')
-  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat, dan).sort())
-})
-
-test('a proposal takes effect after a removed device has repeated a known charter', async (t) => {
-  const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
-  const tablet = await open(memoryStore(), { identity: await ann.addDevice() })
-  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
-  await agree([ann, bob, cat, dan], [ann, bob])
-  await cat.close()
-  await deviceOf(ann).messenger.groupSync.announce(id)
-  await ann.send(id, 'the last post of this device')
-  await ann.close()
-  await tablet.removeDevice(ann.device)
-  // After a demotion, nobody would believe the announcement of the result.
-  t.mock.method(deviceOf(bob).messenger.groupSync, 'announce', () => {})
-  await bob.changeGroup(id, { remove: links(dan) })
-  await bob.send(id, 'afterwards')
-  await Promise.all([tablet.close(), bob.close()])
-  const returned = await open(cat.store)
-  await has(returned, 'afterwards')
-  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
-})
-
-/** Returns a device of Bob that was offline while Ann's removal of Cat became void and Ann was promoted again. */
-async function missVoidRemoval(t, group) {
-  const { open, agree, id, ann, bob, cat } = group
-  await ann.changeGroup(id, { promote: links(bob) })
-  const tablet = await open(memoryStore(), { identity: await bob.addDevice() })
-  await agree([ann, bob, cat], [ann, bob])
-  await has(tablet, 'post 6')
-  await tablet.close()
-  await loseRemoval(t, group)
-  await bob.changeGroup(id, { promote: links(ann) })
-  return tablet
-}
-
-test('a removal that has lost against a demotion stays void on a device that reads it after a new promotion', async (t) => {
-  const group = await startGroup(t)
-  const { open, viewOf, id, ann, bob, cat } = group
-  const tablet = await missVoidRemoval(t, group)
-  await bob.send(id, 'afterwards')
-  const returned = await open(tablet.store)
-  await has(returned, 'afterwards')
-  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
-})
-
-test('a removal that has lost against a demotion stays void on a device that cannot decrypt it', async (t) => {
-  const group = await startGroup(t)
-  const { open, deviceOf, viewOf, ann, bob, cat } = group
-  const tablet = await missVoidRemoval(t, group)
-  await cat.send(bob.permalink, 'afterwards')
-  await Promise.all([ann.close(), bob.close(), cat.close()])
-  t.mock.method(Object.getPrototypeOf(deviceOf(bob).messenger.groupKeys), 'find', () => undefined)
-  const returned = await open(tablet.store)
-  await has(returned, 'afterwards')
-  assert.deepEqual(viewOf(returned).members, links(ann, bob, cat).sort())
 })
 
 test('a member who is newer than the backup learns of a removal that could not reach them', async (t) => {

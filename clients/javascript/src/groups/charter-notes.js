@@ -8,9 +8,12 @@ import { initialCharter, readCharter } from './charter.js'
 
 export const chartersANote = 50
 
-/** Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7). */
+/**
+ * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
+ * Durable: `doubt/ID`, the number of a charter that may be outdated.
+ */
 export class CharterNotes {
-  static uses = /** @type {const} */ (['attachment', 'charters', 'directory', 'rosters'])
+  static uses = /** @type {const} */ (['attachment', 'charters', 'directory', 'removals', 'rosters', 'self', 'state'])
 
   #parts
 
@@ -21,11 +24,34 @@ export class CharterNotes {
 
   /**
    * Returns false if a charter was not taken, so that this device may have missed an earlier one.
-   * @param {string} id @param {any} note @param {string} from who has sent it from a current device
+   * @param {string} id @param {any} note @param {import('../message.js').Facts} facts
+   * @param {boolean} isProven its device is current, or has provably sent it before its removal
    */
-  async take(id, note, from) {
-    const { charters, rosters } = this.#parts
+  async take(id, note, facts, isProven) {
+    const { charters, removals, state } = this.#parts
     if (!Array.isArray(note.charters) || note.charters.length > chartersANote) return true
+    if (note.proposal && this.isDoubtful(id, charters.current(id).number, facts.device)) return false
+    if (isProven) return this.#takeProven(id, note, facts.from)
+    await this.#takeProven(id, { ...note, charters: removals.provenCharters(note.charters, facts) }, facts.from)
+    const { number } = charters.current(id)
+    // A charter that is already known casts no doubt on later proposals.
+    if (attempt(() => note.charters.at(-1).number > number) && charters.isAdmin(id, facts.from))
+      state.set({ [`doubt/${id}`]: number })
+    return false
+  }
+
+  /**
+   * Whether a charter from a removed device may have made a proposal void. If it has not, the admins announce the result.
+   * @param {string} id @param {number} under the number of the proposal's charter @param {string} device its author
+   */
+  isDoubtful(id, under, device) {
+    const { state, self } = this.#parts
+    return under <= state.get(`doubt/${id}`) && device !== self.key
+  }
+
+  /** @param {string} id @param {any} note @param {string} from */
+  async #takeProven(id, note, from) {
+    const { charters, rosters } = this.#parts
     const known = charters.rowOf(id).chain
     const claims = note.charters.filter(
       (/** @type {any} */ each) => each?.signature !== known[each?.number - 1]?.signature

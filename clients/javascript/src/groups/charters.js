@@ -70,6 +70,25 @@ export class Charters {
       this.#parts.emit('group', rosters.show(id))
   }
 
+  /**
+   * The signatures of the charters that a reader needs in order to learn that a device has demoted another admin, in the groups where
+   * this identity can no longer repeat them. A handover is not among them, because the successor must first take the roster from
+   * this identity (`announceAll`).
+   * @param {string} device
+   */
+  needingProof(device) {
+    const ids = this.#parts.rosters.ids.filter((id) => !this.isAdmin(id))
+    return ids.flatMap((id) => {
+      const chain = [initialCharter(id), ...this.rowOf(id).chain]
+      const own = chain.filter((charter) => charter.device === device)
+      const leadsToDemotion = (/** @type {Charter} */ { number, by }) =>
+        chain[number - 1].admins.some(
+          (who) => who !== by && own.some((later) => later.number >= number && !later.admins.includes(who))
+        )
+      return own.filter(leadsToDemotion).map(({ signature }) => signature)
+    })
+  }
+
   /** Asks the node which of these people still exist. @param {string[]} people */
   async refresh(people) {
     const { readers, attachment } = this.#parts

@@ -11,7 +11,7 @@ import { changesOf, formerMembersOf, isIn, membersOf, ownerOf } from './rosters.
  * @typedef {import('./roster-entries.js').Entry} Entry
  */
 
-/** Handles the notes about a group, whether they were posted or sent directly. Durable: `doubt/ID`, the number of a charter that may be outdated. */
+/** Handles the notes about a group, whether they were posted or sent directly. */
 export class GroupNotes {
   static uses = /** @type {const} */ ([
     'charters',
@@ -27,7 +27,6 @@ export class GroupNotes {
     'rosters',
     'self',
     'sender',
-    'state',
     'unannounced',
     'unconfirmed'
   ])
@@ -67,20 +66,16 @@ export class GroupNotes {
 
   /** @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {Standing} standing */
   async takeNote(note, bytes, facts, standing) {
-    const { groupKeys, groupSync, self, proposals, rosters, posts, charters, state } = this.#parts
+    const { groupKeys, groupSync, self, proposals, rosters, posts } = this.#parts
     const id = facts.group ?? note.group
     if (!isGroupId(id)) return
     const isProven = ['current', 'proven'].includes(standing)
-    const { number } = charters.current(id)
-    // A charter that is already known casts no doubt on later proposals.
-    if (!isProven && attempt(() => note.charters.at(-1).number > number) && charters.isAdmin(id, facts.from))
-      state.set({ [`doubt/${id}`]: number })
     if (note.what === 'key') this.#takeKey(id, note, bytes, facts)
     else if (note.what === 'want') await groupKeys.answer(id, note.key, facts)
     else if (note.what === 'leave') this.#takeLeave(id, note.count, facts)
     else if (note.what === 'who') await this.#answer(id, note, facts)
     else if (note.what === 'roster') await this.#takeRoster(id, note, bytes, facts, isProven)
-    else if (note.what === 'charter' && !(isProven && (await this.#charterNotes.take(id, note, facts.from))))
+    else if (note.what === 'charter' && !(await this.#charterNotes.take(id, note, facts, isProven)))
       groupSync.ask(id, facts.from)
     if (note.proposal && facts.device === self.key) proposals.advance(id, note.proposal)
     else if (!rosters.isMember(id)) proposals.advance(id) // The room no longer forwards the steps, so the proposals fail.
@@ -102,9 +97,13 @@ export class GroupNotes {
     const { rosters, self, charters, groupSync, lateMembers } = this.#parts
     if (!rosters.find(id)?.counts[from]) return
     const isMember = rosters.isMember(id, from)
-    if (from !== self.permalink && charters.isAdmin(id, from)) groupSync.repeatLeave(id)
     const lacksCharter = note.charter !== undefined && note.charter !== charters.current(id).signature
     if (lacksCharter && isMember) await charters.refresh(Object.keys(charters.rowOf(id).signers))
+    const isOutdated = note.changes !== changesOf(rosters.get(id)) || note.renamed < charters.rowOf(id).renamed
+    if (from !== self.permalink && charters.isAdmin(id, from)) {
+      if (isOutdated && !charters.isAdmin(id)) groupSync.tellAsFormerAdmin(id, from, note.charter)
+      groupSync.repeatLeave(id)
+    }
     // A former member needs those that prove who has removed them.
     if (lacksCharter && (isMember || charters.isAdmin(id))) groupSync.tellCharters(id, from)
     const isInCharge = await charters.mayAnnounceNow(id, self.permalink)
@@ -115,7 +114,6 @@ export class GroupNotes {
     if (needsRepair && isInCharge) groupSync.repair(id)
     else if (needsRepair) groupSync.requestRepair(id)
     const isPosted = needsRepair && isInCharge && rosters.isMember(id)
-    const isOutdated = note.changes !== changesOf(rosters.get(id)) || note.renamed < charters.rowOf(id).renamed
     if (!isPosted && isOutdated) groupSync.tellRoster(id, from)
   }
 
@@ -153,34 +151,42 @@ export class GroupNotes {
 
   /** @param {string} id @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {boolean} isProven */
   async #takeRoster(id, note, bytes, facts, isProven) {
-    const { charters, rosters, groupSync, self, unconfirmed, clock, state } = this.#parts
+    const { charters, rosters, groupSync, self, unconfirmed, clock } = this.#parts
     const { name, renamed, bot } = note
     if (!isGroupName(name) || !isHexId(bot) || bytes.length % entryBytes !== 0) return
     // The account snapshot can be ahead of the inbox, and show the author of a void proposal as an admin again.
     const later = charters.rowOf(id).chain.slice(note.under ?? Infinity)
-    // A charter from a removed device may have made the proposal void. If not, its author announces the result.
-    const isDoubtful = note.under <= state.get(`doubt/${id}`) && facts.device !== self.key
     const mayAnnounce =
-      !isDoubtful &&
+      !this.#charterNotes.isDoubtful(id, note.under, facts.device) &&
       later.every(({ admins }) => admins.includes(facts.from)) &&
       (await charters.mayAnnounceNow(id, facts.from))
     const known = rosters.find(id)?.counts ?? {}
     const entries = unpacked(bytes)
     const news = entries.filter(([who, count]) => !(count <= known[who]))
-    // A removed device may have removed a member in time. Without proof it adds nobody, and the admins are asked.
-    const isRemoval = (/** @type {Entry} */ [who, count]) =>
-      !isIn(count) && count <= known[who] + 1 && !charters.isAdmin(id, who)
-    const believed = entries.filter((entry) => mayAnnounce && (isProven || isRemoval(entry)))
+    const believed = Object.fromEntries(isProven ? entries : this.#removalsAmong(id, entries))
     const missesName = renamed > charters.rowOf(id).renamed && !(mayAnnounce && isProven)
-    if (missesName || news.some((entry) => !believed.includes(entry))) groupSync.ask(id, facts.from)
+    if (missesName || news.some(([who, count]) => !mayAnnounce || believed[who] !== count))
+      groupSync.ask(id, facts.from)
     if (!mayAnnounce) return
     // A name from the far future could never be replaced.
     if (isProven && 1000 * renamed < clock.now + dayMs) charters.merge(id, { name, renamed })
-    rosters.apply(id, { name, bot, counts: Object.fromEntries(believed) }, { isFinal: true })
+    rosters.apply(id, { name, bot, counts: believed }, { isFinal: true })
     if (entries.some(([who, count]) => who === self.permalink && count < known[who])) groupSync.repeatLeave(id)
     if (facts.group) this.#checkRoom(id, entries, facts, Boolean(note.proposal))
     if (facts.group || !rosters.isMember(id) || !rosters.isMember(id, facts.from)) unconfirmed.settle(id)
     if (facts.from !== self.permalink && news.length > 0 && isProven) await this.#repeatForOlderClients(id, news)
+  }
+
+  /**
+   * A removed device may have removed a member in time. Without proof it adds nobody, and raises a count by at most 1.
+   * @param {string} id @param {Entry[]} entries @returns {Entry[]}
+   */
+  #removalsAmong(id, entries) {
+    const { rosters, charters } = this.#parts
+    const known = rosters.find(id)?.counts ?? {}
+    return entries
+      .filter(([who, count]) => !isIn(count) && (isIn(known[who]) || count <= known[who]) && !charters.isAdmin(id, who))
+      .map(([who, count]) => [who, Math.min(count, known[who] + 1)])
   }
 
   /** Repairs the room if it may lack a change of this device. @param {string} id @param {Entry[]} entries @param {Facts} facts @param {boolean} isProposal */

@@ -1,6 +1,7 @@
 // docs/protocol.md, section 17.3.
 import { base64 } from '../crypto.js'
 import { inParts, unique } from '../values.js'
+import { initialCharter } from './charter.js'
 import { chartersANote } from './charter-notes.js'
 import { entriesAPost, membersMax, packed } from './roster-entries.js'
 import { changesOf, isIn, membersOf } from './rosters.js'
@@ -131,20 +132,42 @@ export class GroupSync {
   tellRoster(id, who) {
     const { rosters, sender } = this.#parts
     const { name, bot, counts } = rosters.get(id)
-    if (isIn(counts[who])) {
-      return inParts(Object.entries(counts), 4 * membersMax).map((some) =>
-        sender.note(who, this.#rosterNote(id), packed(some))
-      )
-    }
+    if (isIn(counts[who])) return this.#tellEntries(id, who, Object.entries(counts))
     const membership = `removed ${id.slice(65)} ${counts[who]}`
     return [sender.note(who, { what: 'roster', group: id, name, bot }, packed([[who, counts[who]]]), { membership })]
   }
 
-  /** @param {string} id @param {string} who */
-  tellCharters(id, who) {
+  /** @param {string} id @param {string} who @param {Entry[]} entries */
+  #tellEntries(id, who, entries) {
+    return inParts(entries, 4 * membersMax).map((some) =>
+      this.#parts.sender.note(who, this.#rosterNote(id), packed(some))
+    )
+  }
+
+  /**
+   * A later admin may have missed this identity's changes, and believes them only until it learns that this identity has left or
+   * stepped down. So they are sent before that.
+   * @param {string} id @param {string} who @param {unknown} signature of the newest charter that they know
+   */
+  tellAsFormerAdmin(id, who, signature) {
+    const { charters, rosters, self } = this.#parts
+    const chain = [initialCharter(id), ...charters.rowOf(id).chain]
+    const last = chain.findLastIndex(({ admins }) => admins.includes(self.permalink))
+    if (!chain.slice(0, last + 1).some((charter) => charter.signature === signature)) return
+    this.tellCharters(id, who, last)
+    const entries = Object.entries(rosters.get(id).counts)
+    this.#tellEntries(
+      id,
+      who,
+      entries.map(([each, count]) => [each, each === self.permalink && !isIn(count) ? count - 1 : count])
+    )
+  }
+
+  /** @param {string} id @param {string} who @param {number} [last] the number of the last charter to send */
+  tellCharters(id, who, last) {
     const { charters, sender } = this.#parts
     const { chain, signers } = charters.rowOf(id)
-    return inParts(chain, chartersANote).map((some) => {
+    return inParts(chain.slice(0, last), chartersANote).map((some) => {
       const proven = some.filter(
         ({ by }) => charters.isErased(by) || signers[by]?.join().length <= shortProofCharactersMax
       )

@@ -38,8 +38,10 @@ function differenceIn(model, { name, person, app, isCurrent }, group) {
     return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
   const hasAdmins = members.every((each) => shown.admins?.includes(each.permalink) === group.admins.has(each))
   // A device that cannot decrypt a title, or distrusts the removed device that has sent it, has to ask an admin.
+  // If the author of the title has stepped down, no admin may have been able to read it.
+  const isKnown = [person, ...group.admins].some(({ titlesShown }) => titlesShown.has(group.title))
   const mayAskLater =
-    model.dayOf(model.now) < days.at(-1) &&
+    (model.dayOf(model.now) < days.at(-1) || !isKnown) &&
     model.devices.some(
       ({ origin, state, restoredAt }) => origin === 'recovered' || state === 'removed' || restoredAt >= 0
     )

@@ -7,6 +7,7 @@
  * @property {Map<Person, string>} contacts
  * @property {Set<Group>} outdatedGroups those of which retention has deleted a change before any of its devices read it
  * @property {Set<Message>} versionsRead the object versions that one of its devices has read
+ * @property {Set<string>} titlesShown the titles of groups that one of its devices has shown
  * @property {RecoveryKey} [recoveryKey]
  * @property {number} erasedAt
  * @property {number} onlineAt the last step at whose end a device of this person was online
@@ -122,6 +123,7 @@ export class Model {
       permalink: '',
       contacts: new Map(),
       versionsRead: new Set(),
+      titlesShown: new Set(),
       outdatedGroups: new Set(),
       erasedAt: Infinity,
       onlineAt: -1

@@ -112,7 +112,9 @@ export class World {
     step.endIndex = this.#endIndex
     for (const device of model.devices) {
       if (device.app.client && device.app.failure) throw device.app.failure
-      if (device.app.client) device.onlineAt = device.person.onlineAt = model.now
+      if (!device.app.client) continue
+      device.onlineAt = device.person.onlineAt = model.now
+      for (const { name } of device.app.use((client) => client.groups)) device.person.titlesShown.add(name)
     }
   }
 
