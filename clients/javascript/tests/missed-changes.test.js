@@ -52,7 +52,7 @@ test('an owner who has missed a leave can add that member again', async (t) => {
   const returned = await open('member')
   await has(returned, 'from another member')
   await returned.send(id, 'back')
-  await has(owner, 'back')
+  await Promise.all([has(owner, 'back'), has(returned, 'back')])
   assert.deepEqual(texts(returned, id), ['first', 'from the owner', 'from another member', 'back'])
 })
 

@@ -281,7 +281,7 @@ test('a group has one order, and who has left has no key for what is new', async
   )
   const spy = t.mock.method(Posts.prototype, 'take').mock
   await member.send(id, 'among three')
-  await has(late, 'among three')
+  await Promise.all([owner, member, late].map((each) => has(each, 'among three')))
   assert.deepEqual(texts(late), ['among three'])
   await assert.rejects(removed.send(id, 'hello?'), { code: 'not_a_member' })
 
