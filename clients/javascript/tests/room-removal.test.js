@@ -163,6 +163,11 @@ for (const room of ['removed', 'empty', 'paused']) {
 
     await anna.send(id, 'repairs the room')
     await until(() => [owner, anna].every(({ groups }) => groups[0].members.length === 2) && laptop.groups.length === 0)
+    // The room forwards posts to the former member until it has handled the owner's request, which precedes this post.
+    await owner.send(id, 'follows the request')
+    await has(anna, 'follows the request')
+    await owner.send(phone.permalink, 'follows the forwarded posts')
+    await has(laptop, 'follows the forwarded posts')
     const missing = laptop.missing.length
     await anna.send(id, 'among two')
     await has(owner, 'among two')
