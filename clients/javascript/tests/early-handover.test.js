@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { memoryStore } from 'signet-client'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { Receiver } from '../src/receiver.js'
-import { messengers, texts } from './messengers.js'
+import { messengers, texts, whenLastIsMarked } from './messengers.js'
 import { Node, until } from './support.js'
 
 let node
@@ -108,6 +108,7 @@ test('a recovered device knows which messages are unread', async (t) => {
   await phone.history()[0].markRead()
   await until(() => friend.history()[0].marks.some(({ kind }) => kind === 'read') && phone.pending === 0)
   await phone.send(friend.permalink, 'sent')
+  await whenLastIsMarked(phone)
   await phone.close()
   await friend.send(phone.permalink, 'while it was lost')
   const found = await open({ recoveryKey })
@@ -117,5 +118,5 @@ test('a recovered device knows which messages are unread', async (t) => {
     unread.map(({ text }) => text),
     ['delivered', 'while it was lost']
   )
-  await until(() => friend.history().at(-1).marks.length > 0)
+  await whenLastIsMarked(friend)
 })

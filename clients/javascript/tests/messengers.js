@@ -24,6 +24,9 @@ export function messengers(t, node) {
 export const texts = (client, chat) => client.history(chat).map(({ text }) => text)
 export const has = (client, text) => until(() => texts(client).includes(text))
 
+/** Waits for a mark on the last message. A device that joins while the mark is being sent cannot decrypt it, and reports that. */
+export const whenLastIsMarked = (client) => until(() => client.history().at(-1).marks.length > 0)
+
 /** Changes the answers of the node. `change` gets the topic, the request and the answer, and returns fields to replace. */
 export function changeAnswers(t, change) {
   const { ask } = Connection.prototype

@@ -7,7 +7,7 @@ import { hex, join, keyPair, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
 import { makeVersion } from '../src/identity.js'
 import { Posts } from '../src/groups/posts.js'
-import { has, messengers, rowsOf, texts } from './messengers.js'
+import { has, messengers, rowsOf, texts, whenLastIsMarked } from './messengers.js'
 import { Node, backupOf, collect, next, peopleAt, until } from './support.js'
 
 let node
@@ -73,6 +73,7 @@ test('a second device gets contacts and history, repeats no marks, and removes t
   await has(phone, 'old')
   phone.history()[0].markRead()
   await phone.send(friend.permalink, 'x'.repeat(190000))
+  await whenLastIsMarked(phone)
   const told = []
   friend.on('device', ({ device }) => told.push(device))
   const invitation = await phone.addDevice()
