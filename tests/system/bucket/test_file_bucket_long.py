@@ -55,6 +55,7 @@ class OneNode(FileBucketCase):
         alice, bob = self.start_with_people(cache_bytes=100_000)
         evicted, cached = self.sent_file(alice, bob, 80_000), self.sent_file(bob, alice, 70_000)
         wait_for("the eviction", lambda: on_disk(self.node) == [cached.id])
+        self.wait_for_bucket(stored=2)
         (deleted, _), (modified, content) = sorted(self.objects().items(), key=lambda each: len(each[1]))
         self.bucket.request("DELETE", self.prefix + deleted)
         self.bucket.request("PUT", self.prefix + modified, body=content[:-1] + bytes([content[-1] ^ 1]))
