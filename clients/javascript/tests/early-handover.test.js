@@ -49,7 +49,10 @@ async function assertWholeHistory(client) {
 for (const name of ['absent', 'recovered', 'invited']) {
   test(`a recovery key has the whole history if a device that was ${name} makes it at once`, async (t) => {
     const { open, devices, replaceKey } = await startPerson(t)
-    await assertWholeHistory(await open(await replaceKey(await open(devices[name]))))
+    const me = await open(devices[name])
+    const replaced = await replaceKey(me)
+    await me.close()
+    await assertWholeHistory(await open(replaced))
   })
 }
 
@@ -70,6 +73,7 @@ test('a recovery key that a handler makes has the whole history', async (t) => {
   const { open, devices, replaceKey } = await startPerson(t)
   const me = await open(devices.absent)
   const replaced = await callInHandler(me, () => replaceKey(me))
+  await me.close()
   await assertWholeHistory(await open(replaced))
 })
 
