@@ -83,6 +83,7 @@ export class Year {
         available(world).filter(() => world.random.chance(0.2))
       )
     await devices.useInvitations(world)
+    this.#checkDeliveries()
     for (let taken = 0, tries = 0; !isFinal && taken < stepsEachDay && tries < 10 * stepsEachDay; ++tries) {
       if (await this.#take(world.random.weighted(weightedSteps))) ++taken
     }
@@ -106,9 +107,13 @@ export class Year {
   async #take(step) {
     if ((await step(this.world)) === false) return false
     this.world.count(step.name)
-    // A device may go offline in the next step, and what it may lack depends on the day on which it read its inbox.
-    for (const device of this.world.online) checkDelivery(this.world, device, false)
+    this.#checkDeliveries()
     return true
+  }
+
+  /** A device may go offline in the next step, and what it may lack depends on the day on which it read its inbox. */
+  #checkDeliveries() {
+    for (const device of this.world.online) checkDelivery(this.world, device, false)
   }
 
   /** @param {import('./model.js').Device} device @param {boolean} isFinal */
