@@ -176,7 +176,7 @@ export async function leaveGroup(world) {
   const group = world.random.pick(model.livingGroups)
   const members = group ? model.membersOf(group).filter((person) => !world.isMixed || person !== group.owner) : []
   const device = pickKnowing(world, group, ({ person }) => members.includes(person))
-  if (!device) return false
+  if (!device || device.person.missedRemovals.has(group)) return false
   await wake(world, [device])
   const isLastAdmin = group.admins.size === 1 && group.admins.has(device.person)
   const successor = isLastAdmin && successorOf(world, group, device)

@@ -6,6 +6,7 @@
  * @property {string} permalink
  * @property {Map<Person, string>} contacts
  * @property {Set<Group>} outdatedGroups those of which retention has deleted a change before any of its devices read it
+ * @property {Set<Group>} missedRemovals those of which it may have missed its own removal in that way
  * @property {Set<Message>} versionsRead the object versions that one of its devices has read
  * @property {Set<string>} titlesShown the titles of groups that one of its devices has shown
  * @property {RecoveryKey} [recoveryKey]
@@ -125,6 +126,7 @@ export class Model {
       versionsRead: new Set(),
       titlesShown: new Set(),
       outdatedGroups: new Set(),
+      missedRemovals: new Set(),
       erasedAt: Infinity,
       onlineAt: -1
     }

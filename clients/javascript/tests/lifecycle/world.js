@@ -90,12 +90,20 @@ export class World {
     if (this.day >= device.skewUntil) app.skew = 0
     device.latestLocalDay = Math.max(device.latestLocalDay, this.day + app.skew)
     device.isDegraded ||= hasMissedControlMessages(this.model, device)
-    for (const group of groupsWithDeletedChanges(this.model, device.person, this.day))
-      device.person.outdatedGroups.add(group)
+    this.#noteDeletedChanges(device.person)
     // Marks add a message for each message and reader, so only one person sends them.
     await app.open({ marks: device.person === this.model.people[0], ...options })
     device.key = app.client.device
     this.count('connections')
+  }
+
+  /** @param {import('./model.js').Person} person one that is about to connect */
+  #noteDeletedChanges(person) {
+    const isUnreadRemoval = (each) => each.person === person && person.onlineAt < each.leftAt && each.leftAt < Infinity
+    for (const group of groupsWithDeletedChanges(this.model, person, this.day)) {
+      person.outdatedGroups.add(group)
+      if (group.memberships.some(isUnreadRemoval)) person.missedRemovals.add(group)
+    }
   }
 
   /**
