@@ -31,6 +31,7 @@ export class Sender {
     'attachment',
     'clock',
     'closed',
+    'contacts',
     'emit',
     'encryption',
     'groupPosts',
@@ -334,6 +335,7 @@ export class Sender {
     for (const message of found.doubtful ?? []) {
       this.#refuse(message, mayHaveBeenSent(message))
       this.#parts.rooms?.noteDropped(message)
+      this.#parts.contacts?.noteDropped(message)
     }
     if (tail.n < found.from) return
     this.#parts.proposals?.dropEarlier(to)
