@@ -31,7 +31,6 @@ export class Sender {
     'attachment',
     'clock',
     'closed',
-    'contacts',
     'emit',
     'encryption',
     'groupPosts',
@@ -46,7 +45,6 @@ export class Sender {
     'report',
     'resends',
     'restore',
-    'rooms',
     'self',
     'state',
     'stop',
@@ -334,8 +332,7 @@ export class Sender {
     this.#parts.emit('healed', { to })
     for (const message of found.doubtful ?? []) {
       this.#refuse(message, mayHaveBeenSent(message))
-      this.#parts.rooms?.noteDropped(message)
-      this.#parts.contacts?.noteDropped(message)
+      this.#parts.messenger?.droppedNotes.replace(message)
     }
     if (tail.n < found.from) return
     this.#parts.proposals?.dropEarlier(to)
@@ -480,7 +477,8 @@ export class Sender {
     return () => {
       const waiter = this.#waiters.get(id)
       this.#waiters.delete(id)
-      if (error) this.#syncedLanes.delete(to)
+      // A key lookup that is under way skips an unsynced lane, so the lane needs another flush.
+      if (error && this.#syncedLanes.delete(to)) this.flush()
       if (error && isQuiet) this.#parts.ownCopies?.noteRefusal(message, error)
       error ? waiter?.reject(error) : waiter?.resolve(facts)
       report?.()

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError, memoryStore } from 'signet-client'
 import { Encryption } from '../src/encryption.js'
+import { Readers } from '../src/readers.js'
 import { rowsOf } from './messengers.js'
 import { start } from './restores.js'
 import { Node, backupOf, peopleAt, until } from './support.js'
@@ -121,4 +122,28 @@ test('the refusal of a post that never reached the outbox is repeated if its lis
   const reopened = await open({ store })
   reopened.on('outcome', ({ tag, status }) => outcomes.push(`${tag} ${status}`))
   await until(() => outcomes.includes('post refused'))
+})
+
+test('a message is sent although the previous one is refused while its keys are looked up', async (t) => {
+  const { open } = await start(t)
+  const disk = memoryStore()
+  let finishWrite
+  const write = async (changes) => {
+    const isRefusal = Object.entries(changes).some(([key, text]) => key.startsWith('out/') && text === null)
+    if (isRefusal && !finishWrite) await new Promise((resolve) => (finishWrite = resolve))
+    return disk.write(changes)
+  }
+  const client = await open({ store: { ...disk, write } })
+  const refused = assert.rejects(client.send(stranger, 'first', { privacy: 'required' }))
+  await until(() => finishWrite)
+  const { refresh } = Readers.prototype
+  t.mock.method(Readers.prototype, 'refresh', async function (...args) {
+    finishWrite()
+    await refused
+    return refresh.apply(this, args)
+  })
+  let code
+  client.send(stranger, 'second').catch((error) => ({ code } = error))
+  await until(() => code)
+  assert.equal(code, 'not_for_here')
 })

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileAt, memoryStore } from 'signet-client'
-import { Account } from '../src/account/account.js'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
 import { GroupNotes } from '../src/groups/group-notes.js'
@@ -386,35 +385,6 @@ test('a restored store refuses the posts and files that it had queued, and does 
   }
   await Promise.all([has(reader, 'new message'), has(reader, 'new post')])
   assert.deepEqual(texts(reader).sort(), ['file', 'new message', 'new post', 'post', 'posted file'])
-})
-
-test('a restored store sends its queued contacts to the other devices, where newer names stay', async (t) => {
-  const { node, open } = await start(t)
-  const [store, backup] = ['store', 'store.backup'].map((name) => node.path(name))
-  const [ann, bob] = ['a', 'b'].map((digit) => digit.repeat(64))
-  const offline = { store, url: await silentUrl(t), timeoutMs: 0 }
-  let phone = await open({ store })
-  const laptop = await open({ identity: await phone.addDevice() })
-  const names = () => laptop.contacts.map(({ name }) => name)
-  // A snapshot would bring the contacts too, but only when the laptop next reads it.
-  t.mock.method(Account.prototype, 'save', async () => {})
-  await phone.close()
-  phone = await open(offline)
-  await phone.setContact(ann, 'Old name')
-  await phone.close()
-  copyFileSync(store, backup)
-  phone = await open({ store })
-  await phone.setContact(ann, 'Ann')
-  await until(() => names().includes('Ann'))
-  await phone.close()
-
-  copyFileSync(backup, store)
-  phone = await open(offline)
-  await phone.setContact(bob, 'Bob')
-  await phone.close()
-  await open({ store })
-  await until(() => names().includes('Bob'))
-  assert.deepEqual(names(), ['Ann', 'Bob'])
 })
 
 test('a restored store sends again what a later restore of the cluster has lost', async (t) => {

@@ -1,7 +1,5 @@
-import { noteType } from '../box.js'
-import { unbase64 } from '../crypto.js'
 import { presenceType } from '../signals.js'
-import { isHexId, readLine, wrong } from '../values.js'
+import { isHexId, wrong } from '../values.js'
 
 const presenceMs = 60000
 const goodbyeMsMax = 1000
@@ -53,15 +51,6 @@ export class Contacts {
     this.merge(contact)
     messenger.tellOwn({ what: 'contact', ...contact })
     await state.save({})
-  }
-
-  /**
-   * A restored store drops the messages that it may have sent since its backup. A contact has its time, so a repeat undoes nothing.
-   * @param {import('../message.js').Draft} message
-   */
-  noteDropped({ type, body, isQuiet }) {
-    const note = isQuiet && type === noteType ? readLine(unbase64(body)).fields : undefined
-    if (note?.what === 'contact') this.#parts.messenger.tellOwn(note)
   }
 
   /** The last write wins. @param {{ who: string, name: string | null, time: number }} contact */

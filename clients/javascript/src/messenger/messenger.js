@@ -14,6 +14,7 @@ import { Message } from '../message.js'
 import { isHexId, mayBeUnawaited, readLine } from '../values.js'
 import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
+import { DroppedNotes } from './dropped-notes.js'
 import { Groups } from '../groups/groups.js'
 import { Handover } from './handover.js'
 import { History } from './history.js'
@@ -65,6 +66,7 @@ export class Messenger {
     this.history = parts.create(History)
     this.marks = parts.create(Marks)
     this.ownCopies = parts.create(OwnCopies)
+    this.droppedNotes = parts.create(DroppedNotes)
     this.contacts = parts.create(Contacts)
     this.rosters = parts.create(Rosters)
     this.groupKeys = parts.create(GroupKeys)
@@ -128,6 +130,7 @@ export class Messenger {
     this.unconfirmed.dropExpired()
     this.proposals.resume()
     this.rooms.replaceDropped()
+    mayBeUnawaited(this.droppedNotes.sendCopies())
     this.charters.watchAdmins()
     this.groupSync.introduceDevice()
     for (const { id } of this.#hasMissedMessages ? this.rosters.all : []) this.groupSync.ask(id)

@@ -5,6 +5,21 @@ import { isHexId, readLine } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
+const copiedFields = [
+  'to',
+  'type',
+  'contentType',
+  'thread',
+  'replyTo',
+  'time',
+  'expires',
+  'version',
+  'link',
+  'index',
+  'n',
+  'private'
+]
+
 /** The copies of a sent message for the author's other devices. A copy is a little larger than its message, so it can be too large. */
 export class OwnCopies {
   static uses = /** @type {const} */ (['clock', 'closed', 'history', 'messenger', 'missing', 'report'])
@@ -16,9 +31,10 @@ export class OwnCopies {
     this.#parts = parts
   }
 
-  /** @param {Partial<Facts>} message @param {Uint8Array} bytes */
-  send(message, bytes) {
+  /** @param {Partial<Facts>} sent @param {Uint8Array} bytes */
+  send(sent, bytes) {
     const { clock, messenger } = this.#parts
+    const message = Object.fromEntries(copiedFields.map((name) => [name, sent[name]]))
     const { expires } = message
     // A message that has expired in the queue needs no copy.
     if (expires <= clock.reached) return
