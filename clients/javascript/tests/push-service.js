@@ -47,7 +47,10 @@ export async function pushService(directory, port = 0, address = '127.0.0.1') {
   const service = {
     host: `${address}:${server.address().port}`,
     connections: 0,
-    close: () => server.close().closeAllConnections(),
+    close() {
+      server.close() // In Node.js 18, this does not return the HTTPS server.
+      server.closeAllConnections()
+    },
     /** Subscribes a client. `answers` are the statuses and headers for the next pushes. */
     async subscribe(client, ...answers) {
       const [privateKey, authSecret, path] = [
