@@ -5,6 +5,7 @@ import { SignetError } from './errors.js'
 import { draftOf } from './message.js'
 import { Outbox, hasOldKeys, keysMsMax, mayHaveBeenSent } from './outbox.js'
 import { Prover } from './prover.js'
+import { isRepeatableNote } from './repeatable-notes.js'
 import { mayBeUnawaited, merged } from './values.js'
 
 /**
@@ -331,6 +332,7 @@ export class Sender {
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#parts.emit('healed', { to })
     for (const message of found.doubtful ?? []) {
+      if (isRepeatableNote(message)) continue
       this.#refuse(message, mayHaveBeenSent(message))
       this.#parts.messenger?.droppedNotes.replace(message)
     }

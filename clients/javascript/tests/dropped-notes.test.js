@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { copyFileSync, cpSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { Account } from '../src/account/account.js'
-import { unbase64 } from '../src/crypto.js'
+import { hex } from '../src/crypto.js'
+import { GroupKeys } from '../src/groups/group-keys.js'
 import { OwnCopies } from '../src/messenger/own-copies.js'
 import { Outbox } from '../src/outbox.js'
-import { readLine } from '../src/values.js'
-import { has, texts } from './messengers.js'
+import { directNoteIn } from '../src/repeatable-notes.js'
+import { has, texts, watchDevices } from './messengers.js'
 import { silentUrl, start } from './restores.js'
 import { until } from './support.js'
 
@@ -17,8 +18,7 @@ function holdNotes(t, kinds) {
   const held = new Set()
   const { mock } = t.mock.method(Outbox.prototype, 'undecided', function (now) {
     const all = undecided.call(this, now)
-    for (const each of all)
-      if (each.isQuiet && kinds.includes(readLine(unbase64(each.body)).fields.what)) held.add(each)
+    for (const each of all) if (kinds.includes(directNoteIn(each)?.what)) held.add(each)
     return all.filter((each) => !held.has(each))
   })
   return { held, release: () => mock.restore() }
@@ -124,4 +124,99 @@ test('a restored store sends its queued receipts to the author and to the other 
   await open({ store })
   await until(() => receipts.includes('read') && laptop.history()[0].isRead)
   assert.deepEqual(receipts, ['delivered', 'read'])
+})
+
+/** Replaces the phone's store with a backup that lacks its last message to `friend`. The phone is closed afterwards. */
+async function rollBack(store, openPhone, friend) {
+  copyFileSync(store, `${store}.backup`)
+  const phone = await openPhone()
+  await phone.send(friend.permalink, 'after the backup')
+  await phone.close()
+  copyFileSync(`${store}.backup`, store)
+}
+
+/** A group of a friend and a phone whose store is restored. */
+async function startGroup(t) {
+  const { node, open, errors } = await start(t)
+  const store = node.path('store')
+  const openPhone = () => open({ store, marks: false })
+  const openFriend = () => open({ store: node.path('friend'), marks: false })
+  const [phone, friend] = [await openPhone(), await openFriend()]
+  const { id } = await phone.createGroup('Team', [friend.permalink])
+  await until(() => friend.groups.length === 1)
+  await phone.close()
+  await rollBack(store, openPhone, friend)
+  return { id, friend, openPhone, openFriend, errors }
+}
+
+test('a restored store tells a member of a queued removal', async (t) => {
+  const { id, friend, openPhone } = await startGroup(t)
+  const { release } = holdNotes(t, ['roster'])
+  const phone = await openPhone()
+  await phone.changeGroup(id, { remove: [friend.permalink] })
+  await phone.close()
+  assert.equal(friend.groups.length, 1)
+  release()
+  await openPhone()
+  await until(() => friend.groups.length === 0)
+})
+
+test('a restored store sends its queued request for a group key', async (t) => {
+  const { id, friend, openPhone } = await startGroup(t)
+  const { held, release } = holdNotes(t, ['want'])
+  const lostKeys = t.mock.method(GroupKeys.prototype, 'take', () => {}).mock
+  let phone = await openPhone()
+  await friend.renewKey() // The next post gets a new group key.
+  await friend.send(id, 'post')
+  await until(() => held.size > 0)
+  await phone.close()
+  lostKeys.restore()
+  release()
+  phone = await openPhone()
+  await has(phone, 'post')
+})
+
+test('a restored store that drops a group key posts with a new one', async (t) => {
+  const { id, friend, openPhone, openFriend, errors } = await startGroup(t)
+  await friend.renewKey() // The next post gets a new group key.
+  await friend.close()
+  const { held, release } = holdNotes(t, ['key'])
+  const batches = t.mock.method(Outbox.prototype, 'next', () => null).mock
+  let phone = await openPhone()
+  const closed = assert.rejects(phone.send(id, 'post'), { code: 'closed' })
+  await until(() => held.size > 0)
+  await phone.close()
+  await closed
+  batches.restore()
+  release()
+  phone = await openPhone()
+  await has(phone, 'post')
+  await phone.close() // Nobody can answer a request for the key.
+  await has(await openFriend(), 'post')
+  assert.deepEqual(errors, [])
+})
+
+test('the restored store of an app sends its queued request for the key of a message', async (t) => {
+  const { node, open } = await start(t)
+  const deviceOf = watchDevices(t)
+  const store = node.path('store')
+  const received = []
+  const openPhone = async () =>
+    (await open({ store, messenger: false })).on('message', ({ text }) => received.push(text))
+  const friend = await open({ marks: false })
+  let phone = await openPhone()
+  await phone.send(friend.permalink, 'follows the announcement')
+  const { state, keys } = deviceOf(phone)
+  await state.save({ reading: [], deletedKeys: [hex(keys.pairs[0].publicKey.subarray(0, 4))] })
+  await phone.close()
+  await friend.send(phone.permalink, 'for a deleted key')
+  const { held, release } = holdNotes(t, ['locked'])
+  await rollBack(store, openPhone, friend)
+  held.clear()
+  phone = await openPhone()
+  await until(() => held.size > 0)
+  await phone.close()
+  release()
+  await openPhone()
+  await until(() => received.includes('for a deleted key'))
 })

@@ -128,8 +128,8 @@ export class GroupKeys {
   }
 
   /**
-   * A restore of the cluster may have lost the notes that hold these keys, and a later recovery could then not read the posts that use
-   * them. So they still open posts, but the next post gets a new key. Their positions no longer compare with those of newer keys.
+   * A restore of the cluster or of this store may have lost the notes that hold these keys, so a member or a later recovery could not read
+   * the posts that use them. They still open posts, but the next post gets a new key. Their positions no longer compare with those of newer keys.
    */
   retire() {
     for (const [, key] of this.#parts.state.under('groupkey/'))

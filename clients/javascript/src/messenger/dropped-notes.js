@@ -1,18 +1,15 @@
-import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
-import { mayBeUnawaited, readLine } from '../values.js'
-
-/** These notes have the same effect however often, and however late, they arrive. */
-const idempotent = ['account', 'back', 'contact', 'marks']
+import { directNoteIn } from '../repeatable-notes.js'
+import { mayBeUnawaited } from '../values.js'
 
 /**
  * A restored store drops the queued messages that it may have sent since its backup. The app learns of its own messages, but not of
- * notes, so they are replaced here.
+ * notes, so those that cannot be repeated are replaced here. A handover is not: its recipient reports a missing part.
  *
  * Durable: `droppedCopy/LINK` for each message whose `sent` or `uncopied` note was dropped.
  */
 export class DroppedNotes {
-  static uses = /** @type {const} */ (['closed', 'history', 'messenger', 'ownCopies', 'rooms', 'sender', 'state'])
+  static uses = /** @type {const} */ (['closed', 'groupKeys', 'history', 'messenger', 'ownCopies', 'rooms', 'state'])
 
   #parts
 
@@ -23,13 +20,11 @@ export class DroppedNotes {
 
   /** Call it in the write that drops the message. @param {import('../message.js').Draft} message */
   replace(message) {
-    const { messenger, rooms, sender, state } = this.#parts
-    const { to, type, body, isQuiet, group } = message
+    const { groupKeys, messenger, rooms, state } = this.#parts
     rooms.noteDropped(message)
-    if (!isQuiet || group || type !== noteType) return
-    const note = readLine(unbase64(body)).fields
-    if (idempotent.includes(note.what)) sender.note(to, note)
-    if (!['sent', 'uncopied'].includes(note.what)) return
+    const note = directNoteIn(message)
+    if (note?.what === 'key') groupKeys.retire()
+    if (!['sent', 'uncopied'].includes(note?.what)) return
     state.set({ [`droppedCopy/${note.message.link}`]: true })
     mayBeUnawaited(messenger.readInbox().then(() => this.sendCopies()))
   }
