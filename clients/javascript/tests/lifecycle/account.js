@@ -22,6 +22,23 @@ export function checkContacts(world, { name, person, app, marks }) {
 }
 
 /**
+ * Only an encrypted note proves a charter of an erased admin. A device that cannot decrypt that note has to ask an admin.
+ * @param {import('./model.js').Model} model @param {import('./model.js').Person} person @param {import('./model.js').Group} group
+ */
+function waitsForProof(model, person, { admins, everAdmins }) {
+  const answeredAt = Math.max(...[...admins].map(({ onlineAt }) => onlineAt))
+  return (
+    [...everAdmins].some(({ erasedAt }) => erasedAt < Infinity) &&
+    model
+      .devicesOf(person)
+      .some(
+        ({ origin, recoveryKey, joinedAt }) =>
+          origin === 'recovered' && !recoveryKey.hasHistory && joinedAt > answeredAt
+      )
+  )
+}
+
+/**
  * The code and the text of a finding, or undefined if the device shows the group correctly.
  * @param {import('./model.js').Model} model @param {Device} device @param {import('./model.js').Group} group
  */
@@ -37,6 +54,7 @@ function differenceIn(model, { name, person, app, isCurrent }, group) {
   if (names !== expected || shown.owner !== group.owner.permalink)
     return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
   const hasAdmins = members.every((each) => shown.admins?.includes(each.permalink) === group.admins.has(each))
+  if (!hasAdmins && waitsForProof(model, person, group)) return undefined
   // A device that cannot decrypt a title, or distrusts the removed device that has sent it, has to ask an admin.
   // If the author of the title has stepped down, no admin may have been able to read it.
   const isKnown = [person, ...group.admins].some(({ titlesShown }) => titlesShown.has(group.title))
