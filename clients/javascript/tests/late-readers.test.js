@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { CharterNotes } from '../src/groups/charter-notes.js'
 import { links, startGroup } from './admins-support.js'
 import { has } from './messengers.js'
 import { until } from './support.js'
@@ -34,6 +35,40 @@ test('a removal that has lost against a demotion stays void after the demoting d
   await has(returned, 'afterwards')
   assert.deepEqual(viewOf(returned).members, links(ann, bob, cat, dan).sort())
 })
+
+for (const cause of ['was deleted', 'is from a removed device']) {
+  test(`a removal that has lost against a demotion stays void if the charter before it ${cause}`, async (t) => {
+    const group = await startGroup(t)
+    const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = group
+    const tablet = await open(memoryStore(), { identity: await ann.addDevice() })
+    await ann.changeGroup(id, { add: links(dan) })
+    await agree([ann, bob, cat, dan], [ann])
+    await dan.close()
+    await ann.changeGroup(id, { promote: links(bob) })
+    await until(() => viewOf(bob).admins.length === 2)
+    const { number } = deviceOf(ann).messenger.charters.current(id)
+    // The announcement of the demotion would bring all charters before the removal.
+    t.mock.method(deviceOf(bob).messenger.groupSync, 'announce', () => {})
+    await loseRemoval(t, group)
+    await ann.send(id, 'the last post of this device')
+    await Promise.all([ann.close(), bob.close()])
+    if (cause === 'was deleted') {
+      const { take } = CharterNotes.prototype
+      t.mock.method(CharterNotes.prototype, 'take', function (id, note, ...rest) {
+        const charters = note.charters.filter((each) => each.number > number)
+        return take.call(this, id, { ...note, charters }, ...rest)
+      })
+    } else {
+      await tablet.removeDevice(ann.device)
+    }
+    await tablet.close()
+    await cat.send(dan.permalink, 'afterwards')
+    await cat.close()
+    const returned = await open(dan.store)
+    await has(returned, 'afterwards')
+    assert.deepEqual(viewOf(returned).members, links(ann, bob, cat, dan).sort())
+  })
+}
 
 test('a proposal takes effect after a removed device has repeated a known charter', async (t) => {
   const { open, agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)

@@ -10,7 +10,7 @@ export const chartersANote = 50
 
 /**
  * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
- * Durable: `doubt/ID`, the number of a charter that may be outdated.
+ * Durable: `doubt/ID`, the number of a charter that may be outdated; and `unverified/ID`, the highest number of one that was not taken.
  */
 export class CharterNotes {
   static uses = /** @type {const} */ (['attachment', 'charters', 'directory', 'removals', 'rosters', 'self', 'state'])
@@ -28,8 +28,18 @@ export class CharterNotes {
    * @param {boolean} isProven its device is current, or has provably sent it before its removal
    */
   async take(id, note, facts, isProven) {
-    const { charters, removals, state } = this.#parts
+    const { state } = this.#parts
     if (!Array.isArray(note.charters) || note.charters.length > chartersANote) return true
+    if (await this.#tryToTake(id, note, facts, isProven)) return true
+    const number = note.charters.at(-1)?.number
+    if (facts.group && Number.isSafeInteger(number) && number > (state.get(`unverified/${id}`) ?? 0))
+      state.set({ [`unverified/${id}`]: number })
+    return false
+  }
+
+  /** @param {string} id @param {any} note @param {import('../message.js').Facts} facts @param {boolean} isProven */
+  async #tryToTake(id, note, facts, isProven) {
+    const { charters, removals, state } = this.#parts
     if (note.proposal && this.isDoubtful(id, charters.current(id).number, facts.device)) return false
     if (isProven) return this.#takeProven(id, note, facts.from)
     await this.#takeProven(id, { ...note, charters: removals.provenCharters(note.charters, facts) }, facts.from)
@@ -41,12 +51,13 @@ export class CharterNotes {
   }
 
   /**
-   * Whether a charter from a removed device may have made a proposal void. If it has not, the admins announce the result.
+   * Whether a charter that this device could not verify may have made a proposal void. If it has not, the admins announce the result.
    * @param {string} id @param {number} under the number of the proposal's charter @param {string} device its author
    */
   isDoubtful(id, under, device) {
-    const { state, self } = this.#parts
-    return under <= state.get(`doubt/${id}`) && device !== self.key
+    const { charters, state, self } = this.#parts
+    const isMissedAndReplaced = under > charters.current(id).number && under < state.get(`unverified/${id}`)
+    return (isMissedAndReplaced || under <= state.get(`doubt/${id}`)) && device !== self.key
   }
 
   /** @param {string} id @param {any} note @param {string} from */
