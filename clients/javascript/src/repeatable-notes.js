@@ -7,6 +7,8 @@ const idempotent = [
   'account',
   'back',
   'charter',
+  'confirm',
+  'confirmed',
   'contact',
   'leave',
   'locked',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { CharterNotes } from '../src/groups/charter-notes.js'
+import { PostConfirmations } from '../src/groups/post-confirmations.js'
 import { links, startGroup } from './admins-support.js'
 import { has } from './messengers.js'
 import { until } from './support.js'
@@ -216,4 +217,36 @@ test('a successor gets the last addition of an admin who has left and removed th
   await tablet.send(bob.permalink, 'afterwards')
   await tablet.close()
   await agree([await open(bob.store), cat, dan], [bob])
+})
+
+test('a former member reads the post of an author whose addition it cannot verify, once an admin confirms it', async (t) => {
+  const { open, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+  const tablet = await open(undefined, { identity: await ann.addDevice() })
+  await Promise.all([until(() => viewOf(tablet)), cat.close()])
+  await ann.changeGroup(id, { add: links(dan) })
+  await until(() => viewOf(dan))
+  await dan.send(id, 'from Dan')
+  const unsent = await dan.send(id, 'deleted by the admin')
+  await Promise.all([ann, bob, tablet].map((me) => has(me, 'deleted by the admin')))
+  await deviceOf(tablet).messenger.history.takeBack(dan.permalink, unsent.link)
+  await ann.changeGroup(id, { remove: links(cat) })
+  await until(() => viewOf(tablet).members.length === 3)
+  await ann.close()
+  await tablet.removeDevice(ann.device)
+  await tablet.close()
+
+  const answers = t.mock.method(PostConfirmations.prototype, 'take').mock
+  const former = await open(cat.store)
+  await until(() => answers.callCount() > 0) // Bob is a successor, so his answer does not count.
+  await answers.calls[0].result
+  const reasons = () => former.missing.map(({ reason }) => reason)
+  assert.deepEqual(reasons(), ['not_a_member', 'not_a_member'])
+  await open(tablet.store)
+  await has(former, 'from Dan')
+  assert.ok(former.history(id).at(-1).fromRemovedDevice)
+  await former.close()
+  assert.deepEqual(
+    (await open(cat.store)).missing.map(({ link }) => link),
+    [unsent.link]
+  )
 })

@@ -20,6 +20,7 @@ export class GroupNotes {
     'groupKeys',
     'groupSync',
     'lateMembers',
+    'postConfirmations',
     'posts',
     'proposals',
     'readers',
@@ -66,7 +67,7 @@ export class GroupNotes {
 
   /** @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {Standing} standing */
   async takeNote(note, bytes, facts, standing) {
-    const { groupKeys, groupSync, self, proposals, rosters, posts } = this.#parts
+    const { groupKeys, groupSync, self, proposals, rosters, posts, postConfirmations } = this.#parts
     const id = facts.group ?? note.group
     if (!isGroupId(id)) return
     const isProven = ['current', 'proven'].includes(standing)
@@ -74,6 +75,8 @@ export class GroupNotes {
     else if (note.what === 'want') await groupKeys.answer(id, note.key, facts)
     else if (note.what === 'leave') this.#takeLeave(id, note.count, facts)
     else if (note.what === 'who') await this.#answer(id, note, facts)
+    else if (note.what === 'confirm') await postConfirmations.answer(id, note.links, facts)
+    else if (note.what === 'confirmed' && isProven) await postConfirmations.take(id, note.links, facts)
     else if (note.what === 'roster') await this.#takeRoster(id, note, bytes, facts, isProven)
     else if (note.what === 'charter' && !(await this.#charterNotes.take(id, note, facts, isProven)))
       groupSync.ask(id, facts.from)

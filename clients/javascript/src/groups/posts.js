@@ -11,9 +11,9 @@ import { changesOf } from './rosters.js'
 
 /**
  * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from an admin.
- * `isAsked`: it precedes the recovery of this device, and its key has been requested.
+ * `isAsked`: it precedes the recovery of this device, and its key has been requested. `isConfirmed`: an admin has accepted it.
  * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string,
- *   isForwarded?: boolean, isAsked?: boolean }} Post
+ *   isForwarded?: boolean, isAsked?: boolean, isConfirmed?: boolean }} Post
  * @typedef {import('../message.js').Facts} Facts
  */
 
@@ -311,6 +311,7 @@ export class Posts {
     let wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
     // Retention may have deleted the change that has added the author again. The post then waits for the roster.
     if (wasMember === 'no' && key?.changes > changesOf(rosters.get(id))) wasMember = 'unknown'
+    if (wasMember === 'unknown' && post.isConfirmed) wasMember = 'unproven'
     if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
     post.wasMember = wasMember === 'yes'
     if (key?.group !== id) {

@@ -21,6 +21,7 @@ import { History } from './history.js'
 import { LateMembers } from '../groups/late-members.js'
 import { Marks } from './marks.js'
 import { OwnCopies } from './own-copies.js'
+import { PostConfirmations } from '../groups/post-confirmations.js'
 import { Posts } from '../groups/posts.js'
 import { Unconfirmed } from '../groups/unconfirmed.js'
 
@@ -79,6 +80,7 @@ export class Messenger {
     this.groupSync = parts.create(GroupSync)
     this.unannounced = parts.create(Unannounced)
     this.posts = parts.create(Posts)
+    this.postConfirmations = parts.create(PostConfirmations)
     this.unconfirmed = parts.create(Unconfirmed)
     this.lateMembers = parts.create(LateMembers)
     this.handover = parts.create(Handover)
@@ -127,6 +129,7 @@ export class Messenger {
   caughtUp(time) {
     this.posts.askForEarlierKeys() // before an incomplete handover counts as finished
     this.handover.caughtUp()
+    this.postConfirmations.ask()
     this.unconfirmed.dropExpired()
     this.proposals.resume()
     this.rooms.replaceDropped()
