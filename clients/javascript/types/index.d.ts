@@ -161,7 +161,10 @@ export interface Message {
   readonly newest?: Omit<Version, 'previous'>
   /** It came encrypted end to end. */
   readonly private: boolean
-  /** The device that wrote or relayed it has been removed, or its author has left the group, and the message may not predate that. */
+  /**
+   * The device that wrote or relayed it has been removed, or its author has left the group, and the message may not predate that.
+   * It is also set if a former member of a group has only an admin's confirmation that the author was a member.
+   */
   readonly fromRemovedDevice?: boolean
   /** The id of its group, and its place in the room's order. A post that is resent after a restore gets a new place. */
   readonly group?: string
