@@ -1,7 +1,7 @@
 // docs/protocol.md, section 17.1: the `sent` and `uncopied` notes.
-import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { isHexId, readLine } from '../values.js'
+import { directNoteIn } from '../repeatable-notes.js'
+import { isHexId } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -47,8 +47,8 @@ export class OwnCopies {
   }
 
   /** A control message was refused, as one can be once it is encrypted. @param {import('../message.js').Draft} draft @param {SignetError} error */
-  noteRefusal({ body }, { code }) {
-    const note = code === 'too_large' && readLine(unbase64(body)).fields
+  noteRefusal(draft, { code }) {
+    const note = code === 'too_large' && directNoteIn(draft)
     if (note?.what === 'sent' && !this.#parts.closed) this.#announceMissing(note.message)
   }
 
