@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { Clock } from '../src/clock.js'
 import { CharterNotes } from '../src/groups/charter-notes.js'
 import { PostConfirmations } from '../src/groups/post-confirmations.js'
+import { dayMs } from '../src/values.js'
 import { links, startGroup } from './admins-support.js'
 import { has } from './messengers.js'
 import { until } from './support.js'
@@ -219,7 +221,8 @@ test('a successor gets the last addition of an admin who has left and removed th
   await agree([await open(bob.store), cat, dan], [bob])
 })
 
-test('a former member reads the post of an author whose addition it cannot verify, once an admin confirms it', async (t) => {
+/** Cat was removed while offline, and cannot verify that Dan had been added. Ann's only device, the tablet, is offline. */
+async function missAuthor(t) {
   const { open, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
   const tablet = await open(undefined, { identity: await ann.addDevice() })
   await Promise.all([until(() => viewOf(tablet)), cat.close()])
@@ -234,7 +237,32 @@ test('a former member reads the post of an author whose addition it cannot verif
   await ann.close()
   await tablet.removeDevice(ann.device)
   await tablet.close()
+  return { open, deviceOf, id, cat, tablet, unsent }
+}
 
+test('a former member asks for a confirmation again if its request was lost', async (t) => {
+  const { open, deviceOf, cat, tablet } = await missAuthor(t)
+  const lost = t.mock.method(PostConfirmations.prototype, 'answer', async () => {}).mock
+  const asked = t.mock.method(PostConfirmations.prototype, 'ask').mock
+  const admin = await open(tablet.store)
+  // The first connection can bring a newer charter, which causes a request on the second.
+  for (const text of ['first', 'second']) {
+    const former = await open(cat.store)
+    await until(() => asked.calls.some((call) => call.this === deviceOf(former).messenger.postConfirmations))
+    await former.send(admin.permalink, `${text} question`)
+    await has(admin, `${text} question`)
+    await admin.send(former.permalink, `${text} answer`)
+    await has(former, `${text} answer`)
+    assert.equal(former.missing.length, 2)
+    await former.close()
+  }
+  lost.restore()
+  t.mock.getter(Clock.prototype, 'now', () => Date.now() + 2 * dayMs)
+  await has(await open(cat.store), 'from Dan')
+})
+
+test('a former member reads the post of an author whose addition it cannot verify, once an admin confirms it', async (t) => {
+  const { open, id, cat, tablet, unsent } = await missAuthor(t)
   const answers = t.mock.method(PostConfirmations.prototype, 'take').mock
   const former = await open(cat.store)
   await until(() => answers.callCount() > 0) // Bob is a successor, so his answer does not count.

@@ -1,5 +1,5 @@
 // docs/protocol.md, section 17.3: former members.
-import { isHexId, unique } from '../values.js'
+import { dayMs, isHexId, unique } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -9,11 +9,13 @@ const linksMax = 1000
  * A post waits for a roster that lists its author, but admins send no roster to a former member. So a former member asks whether they have
  * accepted the post.
  *
- * Durable: the fields `askedUnder`, the signature of the charter whose admins were asked, and `isConfirmed` of a held post.
+ * Durable: the fields `request` and `isConfirmed` of a held post. `request` has the signature of the `charter` whose admins were asked, the
+ * `time` of that, and the `delayMs` until they are asked again.
  */
 export class PostConfirmations {
   static uses = /** @type {const} */ ([
     'charters',
+    'clock',
     'groupSync',
     'history',
     'missing',
@@ -42,14 +44,20 @@ export class PostConfirmations {
     )
   }
 
-  /** The inbox has been read to its end, so no roster is waiting there. */
+  /** The inbox has been read to its end, so no roster is waiting there. Retention can delete a request or its answer, so it is repeated. */
   ask() {
-    const { state, charters, groupSync } = this.#parts
-    const unasked = this.#waiting().filter(({ post }) => post.askedUnder !== charters.current(post.id).signature)
-    for (const { name, post } of unasked)
-      state.set({ [`held/${name}`]: { ...post, askedUnder: charters.current(post.id).signature } })
-    for (const id of unique(unasked.map(({ post }) => post.id))) {
-      const links = unasked.filter(({ post }) => post.id === id).map(({ link }) => link)
+    const { state, charters, groupSync, clock } = this.#parts
+    const due = this.#waiting().filter(
+      ({ post: { id, request } }) =>
+        request?.charter !== charters.current(id).signature || request.time + request.delayMs < clock.now
+    )
+    for (const { name, post } of due) {
+      const charter = charters.current(post.id).signature
+      const delayMs = post.request?.charter === charter ? 2 * post.request.delayMs : dayMs
+      state.set({ [`held/${name}`]: { ...post, request: { charter, time: clock.now, delayMs } } })
+    }
+    for (const id of unique(due.map(({ post }) => post.id))) {
+      const links = due.filter(({ post }) => post.id === id).map(({ link }) => link)
       groupSync.tellAdmins(id, { what: 'confirm', links })
     }
   }
