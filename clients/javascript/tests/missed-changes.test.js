@@ -16,7 +16,7 @@ async function startGroup(t) {
   const { id } = await owner.createGroup('Team', [member.permalink, other.permalink])
   await owner.send(id, 'first')
   await Promise.all([owner, member, other].map((each) => has(each, 'first')))
-  return { node, open, owner, member, other, id }
+  return { node, open, openAny, owner, member, other, id }
 }
 
 /** The member leaves, and that post is deleted before the owner has read it, as it would be by retention. */
@@ -56,6 +56,48 @@ test('an owner who has missed a leave can add that member again', async (t) => {
   assert.deepEqual(texts(returned, id), ['first', 'from the owner', 'from another member', 'back'])
 })
 
+/** The member misses being removed and added again, as if retention had deleted both changes. */
+async function missReturn(t) {
+  const deviceOf = watchDevices(t)
+  const group = await startGroup(t)
+  const { owner, member, other, id } = group
+  const { groupNotes } = deviceOf(member).messenger
+  const takeNote = groupNotes.takeNote.bind(groupNotes)
+  t.mock.method(groupNotes, 'takeNote', (note, ...rest) => note.what === 'roster' || takeNote(note, ...rest))
+  await owner.changeGroup(id, { remove: [member.permalink] })
+  await owner.changeGroup(id, { add: [member.permalink] })
+  await owner.send(id, 'added again')
+  await Promise.all([owner, member, other].map((each) => has(each, 'added again')))
+  return group
+}
+
+for (const reader of ['the admin', 'a new device of the admin']) {
+  test(`the leave of a member who has missed being added again takes effect when ${reader} reads it`, async (t) => {
+    const { open, openAny, owner, member, other, id } = await missReturn(t)
+    const identity = reader === 'the admin' ? undefined : await owner.addDevice()
+    await owner.close()
+    await member.leaveGroup(id)
+    await member.close()
+    const admin = await (identity ? openAny({ identity, marks: false }) : open('owner'))
+    await until(() => admin.groups.length === 1 && !isListed(admin, member) && !isListed(other, member))
+    await other.send(id, 'after the leave')
+    await has(admin, 'after the leave')
+    await admin.send(member.permalink, 'goodbye')
+    const former = await open('member')
+    await has(former, 'goodbye')
+    assert.deepEqual(former.groups, [])
+
+    await admin.changeGroup(id, { add: [member.permalink] })
+    await admin.send(id, 'welcome back')
+    await has(former, 'welcome back')
+    // The first device may read the leave only now, which must not undo the last addition.
+    const first = identity ? await open('owner') : admin
+    await has(first, 'welcome back')
+    assert.ok(isListed(first, member))
+    assert.deepEqual(texts(former, id), ['first', 'added again', 'welcome back'])
+  })
+}
+
 test("a member who has missed somebody's return reads their posts once an admin confirms it", async (t) => {
   const deviceOf = watchDevices(t)
   const { open, owner, member, other, id } = await startGroup(t)
@@ -83,6 +125,7 @@ test('a member whose leave follows a new addition in the room gets later posts',
   await room('pause')
   await owner.changeGroup(id, { add: [member.permalink] })
   await member.leaveGroup(id)
+  await owner.send(id, 'from the admin') // This refreshes its estimate of the cluster time, which could precede the leave.
   await other.send(id, 'behind the leave')
   await room('resume')
   await has(member, 'behind the leave')

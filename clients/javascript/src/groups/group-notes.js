@@ -73,7 +73,7 @@ export class GroupNotes {
     const isProven = ['current', 'proven'].includes(standing)
     if (note.what === 'key') this.#takeKey(id, note, bytes, facts)
     else if (note.what === 'want') await groupKeys.answer(id, note.key, facts)
-    else if (note.what === 'leave') this.#takeLeave(id, note.count, facts)
+    else if (note.what === 'leave') this.#takeLeave(id, note, facts)
     else if (note.what === 'who') await this.#answer(id, note, facts)
     else if (note.what === 'confirm') await postConfirmations.answer(id, note.links, facts)
     else if (note.what === 'confirmed' && isProven) await postConfirmations.take(id, note.links, facts)
@@ -120,19 +120,25 @@ export class GroupNotes {
     if (!isPosted && isOutdated) groupSync.tellRoster(id, from)
   }
 
-  /** @param {string} id @param {number} count @param {Facts} facts */
-  #takeLeave(id, count, facts) {
+  /** @param {string} id @param {{ count: number, time?: number }} note @param {Facts} facts */
+  #takeLeave(id, { count, time = 0 }, facts) {
     const { rosters, charters, self, lateMembers, rooms, groupSync, proposals } = this.#parts
     const { from, group } = facts
     const known = rosters.find(id)?.counts[from]
     const isInCharge = charters.mayAnnounce(id) && from !== self.permalink
-    if (known && count < known && group && isInCharge) return this.#takeOutdatedLeave(id, facts)
+    const hasOldCount = known && count < known && group && isInCharge
+    if (hasOldCount) {
+      const hasMissedAddition = time > (rosters.get(id).addedBefore?.[from] ?? Infinity)
+      if (!hasMissedAddition) return this.#takeOutdatedLeave(id, facts)
+      count = known + 1
+    }
     if (!isIn(known) || count - 1 !== known) return
     const canPost = isInCharge && rosters.isMember(id)
     // A direct note can overtake the member's last posts, so the cutoff waits for the roster to come back, as for a removal.
     const isFinal = Boolean(group) || !(canPost || charters.current(id).successors.includes(self.permalink))
     rosters.apply(id, { counts: { [from]: count } }, { isFinal })
-    if (isInCharge && !group) {
+    if (hasOldCount) groupSync.tellRoster(id, from)
+    if (hasOldCount || (isInCharge && !group)) {
       // A repair may have put the member back into the room.
       lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
       rooms.admit(id, [], [from])
@@ -173,7 +179,7 @@ export class GroupNotes {
     if (!mayAnnounce) return
     // A name from the far future could never be replaced.
     if (isProven && 1000 * renamed < clock.now + dayMs) charters.merge(id, { name, renamed })
-    rosters.apply(id, { name, bot, counts: believed }, { isFinal: true })
+    rosters.apply(id, { name, bot, counts: believed }, { isFinal: true, readAt: clock.times?.cluster })
     if (entries.some(([who, count]) => who === self.permalink && count < known[who])) groupSync.repeatLeave(id)
     if (facts.group) this.#checkRoom(id, entries, facts, Boolean(note.proposal))
     if (facts.group || !rosters.isMember(id) || !rosters.isMember(id, facts.from)) unconfirmed.settle(id)

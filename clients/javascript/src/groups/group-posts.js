@@ -19,6 +19,7 @@ export class GroupPosts {
   static uses = /** @type {const} */ ([
     'attachment',
     'backlog',
+    'clock',
     'closed',
     'encryption',
     'groups',
@@ -107,7 +108,8 @@ export class GroupPosts {
     const { permalink } = this.#parts.self
     const count = this.#parts.rosters.joined(id).counts[permalink] + 1
     const membership = base64(packed([[permalink, count]]))
-    return { ...this.#noteDraft(id, { what: 'leave', count }), isLast: true, membership }
+    const time = this.#parts.clock.times?.cluster
+    return { ...this.#noteDraft(id, { what: 'leave', count, time }), isLast: true, membership }
   }
 
   /** @param {string} name of a waiting post @param {SignetError} error */

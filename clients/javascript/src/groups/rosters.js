@@ -6,9 +6,11 @@ import { fingerprintOf, isGroupId, isHexId, isSameJson, sortedByKey } from '../v
  * A person's count increases with each join and leave: odd means a member, even a former member.
  * `cutoffs` has the last posts of each former member's devices. `isFinal`: the room has confirmed that no more precede the removal.
  * `skipped`: the position of the inbox up to which the record may lack posts.
+ * `addedBefore`: for each member who was added again, the earliest cluster time at which this identity had read that addition.
  * @typedef {{ n: number, recent?: [number, string][] }} LastPosts
  * @typedef {{ isFinal: boolean, devices: Record<string, LastPosts>, skipped?: number }} Cutoff
- * @typedef {{ name: string, bot: string, counts: Record<string, number>, cutoffs?: Record<string, Cutoff> }} Roster
+ * @typedef {{ name: string, bot: string, counts: Record<string, number>, cutoffs?: Record<string, Cutoff>,
+ *   addedBefore?: Record<string, number> }} Roster
  */
 
 /** The maximum is even, so that a member can always be removed. */
@@ -37,6 +39,23 @@ function joinCutoffs(one, other) {
   const finals = [one, other].filter((each) => each?.isFinal)
   const skipped = finals.length > 0 ? Math.min(...finals.map((each) => each?.skipped ?? 0)) : 0
   return { isFinal: finals.length > 0, devices: sortedByKey(devices), ...(skipped > 0 && { skipped }) }
+}
+
+/**
+ * A time belongs to one count of its member, and the earlier time wins.
+ * @param {Record<string, number>} counts the merged counts @param {Partial<Roster>[]} sources
+ */
+function mergeAdditionTimes(counts, sources) {
+  /** @type {Record<string, number>} */
+  const times = {}
+  for (const source of sources) {
+    for (const [who, time] of Object.entries(source.addedBefore ?? {})) {
+      const isAddedAgain = isIn(counts[who]) && counts[who] > 1
+      if (isAddedAgain && source.counts?.[who] === counts[who] && Number.isSafeInteger(time))
+        times[who] = Math.min(time, times[who] ?? Infinity)
+    }
+  }
+  return Object.keys(times).length > 0 ? { addedBefore: sortedByKey(times) } : {}
 }
 
 /** Durable: `group/ID`. */
@@ -145,9 +164,10 @@ export class Rosters {
   /**
    * Takes counts from a note, or from a change that this device makes. Notes arrive behind the posts that precede them, so the posts
    * that have arrived by now are the cutoff. For this device's own change that is so only when its note comes back from the room.
-   * @param {string} id @param {Partial<Roster>} news @param {{ isFinal: boolean }} how
+   * @param {string} id @param {Partial<Roster>} news
+   * @param {{ isFinal: boolean, readAt?: number }} how `readAt` is the cluster time at which the note was read.
    */
-  apply(id, { name, bot, counts = {} }, { isFinal }) {
+  apply(id, { name, bot, counts = {} }, { isFinal, readAt }) {
     const known = this.#rosters.get(id)
     const { skipped } = this.#parts.handover
     const leaves = (/** @type {string} */ who) =>
@@ -165,14 +185,17 @@ export class Rosters {
         }
       ]
     }
-    this.merge(id, { name, bot, counts, cutoffs: Object.fromEntries(Object.keys(counts).filter(leaves).map(cutoffOf)) })
+    const people = Object.keys(counts)
+    const cutoffs = Object.fromEntries(people.filter(leaves).map(cutoffOf))
+    const addedBefore = readAt ? Object.fromEntries(people.map((who) => [who, readAt])) : undefined
+    this.merge(id, { name, bot, counts, cutoffs, addedBefore })
   }
 
   /**
    * The higher count wins, so a reordered or repeated update cannot restore a removed member.
    * @param {string} id @param {Partial<Roster>} news
    */
-  merge(id, { name = '', bot = '', counts = {}, cutoffs = {} }) {
+  merge(id, { name = '', bot = '', counts = {}, cutoffs = {}, addedBefore }) {
     /** @type {Roster} */
     const before = this.#rosters.get(id) ?? { name, bot, counts: {} }
     if (!isGroupId(id) || !isHexId(before.bot)) return
@@ -192,7 +215,12 @@ export class Rosters {
       if (!isIn(count) && (isNews || next.cutoffs[who] || cutoff.isFinal))
         next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoff)
     }
-    const roster = { ...next, counts: sortedByKey(next.counts), cutoffs: sortedByKey(next.cutoffs) }
+    const roster = {
+      ...next,
+      counts: sortedByKey(next.counts),
+      cutoffs: sortedByKey(next.cutoffs),
+      ...mergeAdditionTimes(next.counts, [before, { counts, addedBefore }])
+    }
     if (changesOf(roster) === 0 || isSameJson(roster, before)) return
     this.#rosters.set(id, roster)
     this.#parts.state.set({ [`group/${id}`]: roster })

@@ -170,13 +170,23 @@ function successorOf({ model }, group, { app }) {
     .find(Boolean)
 }
 
+/** A current device of an admin, even if it is away. @param {World} world @param {Group} group */
+const adminDeviceOf = (world, group) =>
+  world.model.devices.find(
+    (each) => each.state === 'usable' && each.isCurrent && group.admins.has(each.person) && knows(world, each, group)
+  )
+
 /** @param {World} world */
 export async function leaveGroup(world) {
   const { model } = world
   const group = world.random.pick(model.livingGroups)
   const members = group ? model.membersOf(group).filter((person) => !world.isMixed || person !== group.owner) : []
   const device = pickKnowing(world, group, ({ person }) => members.includes(person))
-  if (!device || device.person.missedRemovals.has(group)) return false
+  if (!device) return false
+  // A leave with an outdated count takes effect for the others when an admin reads it. The model needs that before the next post.
+  const needsAdmin = device.person.missedRemovals.has(group)
+  const admin = needsAdmin && adminDeviceOf(world, group)
+  if (needsAdmin && !(admin && device.isCurrent)) return false
   await wake(world, [device])
   const isLastAdmin = group.admins.size === 1 && group.admins.has(device.person)
   const successor = isLastAdmin && successorOf(world, group, device)
@@ -190,6 +200,10 @@ export async function leaveGroup(world) {
     record(world, group, { kind: 'promote', person: successor })
     world.count('handovers of groups')
   })
+  if (!admin) return
+  admin.awayUntil = 0
+  await wake(world, [admin])
+  world.count('leaves after a missed removal')
 }
 
 /**
