@@ -232,7 +232,7 @@ export class Self {
       const oldestFirst = directory.versions(this.permalink).flatMap((version) => version.devices)
       const remove = isFull ? oldestFirst.find((each) => devices.includes(each) && each !== paper) : undefined
       await this.change(connection, { add: this.pair, also: pairOf(entry), remove })
-      if (remove) this.#parts.groupSync?.announceAll(remove)
+      if (remove) this.#parts.groupSync?.announceAll()
       // Another device may have saved since, and not yet for the new key.
       await account.load(connection, pairOf(entry))
     }

@@ -87,7 +87,7 @@ export class OwnDevices {
   async #removeThisDevice(connection) {
     const { groupSync, account, self, sender } = this.#parts
     // No other device may be left to do this afterwards.
-    const links = await groupSync?.announceAll(self.key)
+    const links = await groupSync?.announceAll()
     await account.save(connection, self.key)
     await sender.whenIdle(sendingMsMax)
     // The node may close the connection before it answers.
@@ -97,7 +97,7 @@ export class OwnDevices {
   /** @param {string} key */
   #finishRemoval(key) {
     const { self, groupSync, state } = this.#parts
-    if (!self.identity.devices.includes(key)) groupSync?.announceAll(key)
+    if (!self.identity.devices.includes(key)) groupSync?.announceAll()
     state.set({ [`removing/${key}`]: null })
   }
 

@@ -13,7 +13,16 @@ export const chartersANote = 50
  * Durable: `doubt/ID`, the number of a charter that may be outdated; and `unverified/ID`, the highest number of one that was not taken.
  */
 export class CharterNotes {
-  static uses = /** @type {const} */ (['attachment', 'charters', 'directory', 'removals', 'rosters', 'self', 'state'])
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'charters',
+    'directory',
+    'removals',
+    'rosters',
+    'self',
+    'state',
+    'unprovenChanges'
+  ])
 
   #parts
 
@@ -28,9 +37,10 @@ export class CharterNotes {
    * @param {boolean} isProven its device is current, or has provably sent it before its removal
    */
   async take(id, note, facts, isProven) {
-    const { state } = this.#parts
+    const { state, charters, unprovenChanges } = this.#parts
     if (!Array.isArray(note.charters) || note.charters.length > chartersANote) return true
     if (await this.#tryToTake(id, note, facts, isProven)) return true
+    if (!isProven && charters.isAdmin(id, facts.from)) unprovenChanges.noteCharters(id, facts.from, note.charters)
     const number = note.charters.at(-1)?.number
     if (facts.group && Number.isSafeInteger(number) && number > (state.get(`unverified/${id}`) ?? 0))
       state.set({ [`unverified/${id}`]: number })
@@ -96,12 +106,15 @@ export class CharterNotes {
   }
 
   /** @param {string} id @param {Charter} previous @param {Charter} charter @param {string} from */
-  async #wasEntitled(id, previous, { by }, from) {
-    const { charters } = this.#parts
+  async #wasEntitled(id, previous, charter, from) {
+    const { charters, unprovenChanges } = this.#parts
+    const { by } = charter
     const { admins, successors } = charters.remaining(id, previous)
-    // An admin who has left may have signed it before, which matters only if no admin is left to repeat it.
-    if (previous.admins.includes(by))
-      return admins.includes(by) || (admins.length === 0 && [by, ...successors].includes(from))
+    if (previous.admins.includes(by)) {
+      if (admins.includes(by) || unprovenChanges.hasCharter(id, charter)) return true
+      // An admin who has left may have signed it before, which matters only if no admin is left to repeat it.
+      return admins.length === 0 && [by, ...successors].includes(from)
+    }
     await charters.refresh([...admins, ...successors])
     return charters.maySucceed(id, by, previous)
   }

@@ -29,7 +29,8 @@ export class GroupNotes {
     'self',
     'sender',
     'unannounced',
-    'unconfirmed'
+    'unconfirmed',
+    'unprovenChanges'
   ])
 
   #parts
@@ -160,7 +161,7 @@ export class GroupNotes {
 
   /** @param {string} id @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {boolean} isProven */
   async #takeRoster(id, note, bytes, facts, isProven) {
-    const { charters, rosters, groupSync, self, unconfirmed, clock } = this.#parts
+    const { charters, rosters, groupSync, self, unconfirmed, clock, unprovenChanges } = this.#parts
     const { name, renamed, bot } = note
     if (!isGroupName(name) || !isHexId(bot) || bytes.length % entryBytes !== 0) return
     // The account snapshot can be ahead of the inbox, and show the author of a void proposal as an admin again.
@@ -176,14 +177,33 @@ export class GroupNotes {
     const missesName = renamed > charters.rowOf(id).renamed && !(mayAnnounce && isProven)
     if (missesName || news.some(([who, count]) => !mayAnnounce || believed[who] !== count))
       groupSync.ask(id, facts.from)
-    if (!mayAnnounce) return
     // A name from the far future could never be replaced.
-    if (isProven && 1000 * renamed < clock.now + dayMs) charters.merge(id, { name, renamed })
+    const renaming = 1000 * renamed < clock.now + dayMs ? { name, renamed } : undefined
+    const missedRenaming = missesName ? renaming : undefined
+    if (!mayAnnounce && isProven && note.under === undefined) this.#takeConfirmed(id, facts.from, news, missedRenaming)
+    if (!mayAnnounce) return
+    if (!isProven) unprovenChanges.noteRoster(id, facts.from, news, missedRenaming)
+    else if (renaming) charters.merge(id, renaming)
     rosters.apply(id, { name, bot, counts: believed }, { isFinal: true, readAt: clock.times?.cluster })
     if (entries.some(([who, count]) => who === self.permalink && count < known[who])) groupSync.repeatLeave(id)
     if (facts.group) this.#checkRoom(id, entries, facts, Boolean(note.proposal))
     if (facts.group || !rosters.isMember(id) || !rosters.isMember(id, facts.from)) unconfirmed.settle(id)
     if (facts.from !== self.permalink && news.length > 0 && isProven) await this.#repeatForOlderClients(id, news)
+  }
+
+  /**
+   * Applies what a former admin repeats of the changes that their removed device had sent.
+   * @param {string} id @param {string} author @param {Entry[]} news @param {import('./unproven-changes.js').Renaming} [renaming]
+   */
+  #takeConfirmed(id, author, news, renaming) {
+    const { unprovenChanges, rosters, charters, groupSync } = this.#parts
+    const confirmed = unprovenChanges.entriesAmong(id, author, news)
+    const isRenamed = renaming && unprovenChanges.hasRenaming(id, author, renaming)
+    if (confirmed.length === 0 && !isRenamed) return
+    if (isRenamed) charters.merge(id, renaming)
+    rosters.apply(id, { counts: Object.fromEntries(confirmed) }, { isFinal: true })
+    // Other members may have asked before this device knew.
+    if (charters.isAdmin(id) && rosters.isMember(id)) groupSync.announce(id)
   }
 
   /**

@@ -100,13 +100,12 @@ export class GroupSync {
   /**
    * Members accept no additions from a removed device, so this identity repeats what the device may have announced.
    * Resolves with the links of those messages.
-   * @param {string} [removed]
    */
-  async announceAll(removed) {
-    const { rosters, charters } = this.#parts
+  async announceAll() {
+    const { rosters, charters, self } = this.#parts
     const links = rosters.ids.map(async (id) => {
       if (charters.isAdmin(id) && rosters.isMember(id)) return this.announce(id)
-      if (!charters.rowOf(id).chain.some(({ device }) => device === removed)) return []
+      if (!charters.rowOf(id).chain.some(({ admins, by }) => [by, ...admins].includes(self.permalink))) return []
       const notes = this.#inCharge(id).flatMap((who) =>
         rosters.isMember(id, who) ? [...this.tellRoster(id, who), ...this.tellCharters(id, who)] : []
       )

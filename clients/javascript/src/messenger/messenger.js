@@ -24,6 +24,7 @@ import { OwnCopies } from './own-copies.js'
 import { PostConfirmations } from '../groups/post-confirmations.js'
 import { Posts } from '../groups/posts.js'
 import { Unconfirmed } from '../groups/unconfirmed.js'
+import { UnprovenChanges } from '../groups/unproven-changes.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -81,6 +82,7 @@ export class Messenger {
     this.unannounced = parts.create(Unannounced)
     this.posts = parts.create(Posts)
     this.postConfirmations = parts.create(PostConfirmations)
+    this.unprovenChanges = parts.create(UnprovenChanges)
     this.unconfirmed = parts.create(Unconfirmed)
     this.lateMembers = parts.create(LateMembers)
     this.handover = parts.create(Handover)

@@ -1,0 +1,73 @@
+// An admin changes a group, leaves it, and removes the device that did so, all while another admin is offline.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { links, startGroup } from './admins-support.js'
+import { has } from './messengers.js'
+import { until } from './support.js'
+
+/** Bob is the other admin. Ann makes the change with her phone, which has signed no charter before. */
+async function changeAndLeave(t, changeOf) {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  const phone = await open(undefined, { identity: await ann.addDevice() })
+  await agree([phone, bob, cat], [ann, bob])
+  await bob.close()
+  await phone.changeGroup(id, changeOf(group))
+  return {
+    ...group,
+    phone,
+    async leave(device) {
+      await device.leaveGroup(id)
+      await until(() => !viewOf(ann) && !viewOf(cat).members.includes(ann.permalink))
+    },
+    /** Resolves when the notes that follow the removal have been sent to Bob. */
+    async remove(device, remover = ann) {
+      await device.close()
+      await remover.removeDevice(device.device)
+      await remover.send(bob.permalink, `removed ${device.device}`)
+    }
+  }
+}
+
+test("an admin takes a former admin's addition once a current device confirms it", async (t) => {
+  const group = await changeAndLeave(t, ({ dan }) => ({ add: links(dan) }))
+  const { open, agree, leave, remove, phone, ann, bob, cat, dan } = group
+  await leave(phone)
+  await remove(phone)
+  await ann.close()
+  await agree([await open(bob.store), cat, dan], [bob])
+})
+
+test("an admin takes a former admin's new name once a current device confirms it", async (t) => {
+  const { open, agree, leave, remove, phone, ann, bob, cat } = await changeAndLeave(t, () => ({ name: 'Crew' }))
+  await leave(phone)
+  await remove(phone)
+  await ann.close()
+  await agree([await open(bob.store), cat], [bob], 'Crew')
+})
+
+test('an admin learns of their demotion although the device that repeated it was removed too', async (t) => {
+  const group = await changeAndLeave(t, ({ bob }) => ({ demote: links(bob) }))
+  const { open, agree, leave, remove, phone, ann, bob, cat } = group
+  const laptop = await open(undefined, { identity: await ann.addDevice() })
+  await remove(phone, laptop)
+  await leave(laptop)
+  await remove(laptop)
+  await ann.close()
+  await agree([await open(bob.store), cat], [cat])
+})
+
+test('a former admin cannot confirm a change that they had not sent as an admin', async (t) => {
+  const group = await changeAndLeave(t, () => ({ name: 'Crew' }))
+  const { open, deviceOf, viewOf, leave, remove, id, phone, ann, bob, cat, dan } = group
+  await leave(phone)
+  const { rosters, charters } = deviceOf(ann).messenger
+  rosters.merge(id, { counts: { [dan.permalink]: 1, [cat.permalink]: 2 } })
+  charters.merge(id, charters.renaming(id, 'Forged'))
+  await remove(phone)
+  const returned = await open(bob.store)
+  await has(returned, `removed ${phone.device}`)
+  assert.deepEqual(viewOf(returned).members, links(bob, cat).sort())
+  assert.equal(viewOf(returned).name, 'Team')
+})
