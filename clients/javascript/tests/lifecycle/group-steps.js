@@ -219,6 +219,8 @@ export async function prepareErasure(world, erased) {
       const deviceOf = (person) => world.online.find((each) => each.person === person && knows(world, each, group))
       const isFollowed = !world.isMixed && world.model.livingPeople.every(deviceOf)
       group.admins.delete(erased)
+      for (const ended of group.memberships.filter(({ leftAt }) => leftAt < Infinity))
+        ended.erasedFor = world.model.people.filter(({ onlineAt }) => onlineAt < ended.leftAt)
       const [member] = world.model.membersOf(group)
       const successor = isFollowed && member && group.admins.size === 0 && successorOf(world, group, deviceOf(member))
       if (!isFollowed || (group.admins.size === 0 && !successor)) group.abandonedAt = erased.erasedAt

@@ -51,7 +51,8 @@
  * @property {string} title the name that its members see
  * @property {number[]} changedAt when its admins or its title changed
  * @property {number} abandonedAt when an admin was erased, if a member may not have read that admin's changes
- * @property {{ person: Person, joinedAt: number, leftAt: number }[]} memberships
+ * @property {{ person: Person, joinedAt: number, leftAt: number, erasedFor?: Person[] }[]} memberships
+ *   `erasedFor` had not read the end of the membership when an admin was erased.
  *
  * @typedef {object} Message
  * @property {string} text unique; also the tag of its outcome, and the name of its file

@@ -43,6 +43,13 @@ function isRemovalUnknown(model, message, person) {
 /** False for a queued post that left after its author's removal. @param {Model} model @param {Message} message */
 export const isByMember = (model, message) => isAddressed(model, message, message.sender.person, 'possibly')
 
+/**
+ * Whether the erasure of an admin may have deleted the removal of a post's author before this person read it.
+ * @param {Message} message @param {Person} reader
+ */
+export const isAuthorsRemovalErased = ({ group, sender }, reader) =>
+  Boolean(group?.memberships.some(({ person, erasedFor }) => person === sender.person && erasedFor?.includes(reader)))
+
 /** @param {Model} model @param {Device} device */
 export const isLateInvitation = (model, device) =>
   device.origin === 'invited' && model.dayOf(device.joinedAt) - model.dayOf(device.addedAt) >= invitationDays
