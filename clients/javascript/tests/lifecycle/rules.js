@@ -24,18 +24,18 @@ function isAddressed(model, message, person, how) {
 }
 
 /**
- * Whether retention, or the erasure of an admin, has deleted this person's removal before the sender of a post read it.
+ * Whether retention, or the erasure of an admin, has deleted this person's addition or removal before the sender of a post read it.
  * Only a post that was queued before can be sent in that state.
- * @param {Model} model @param {Message} message @param {Person} person
+ * @param {Model} model @param {Message} message @param {Person} person @param {'joinedAt' | 'leftAt'} change
  */
-function isRemovalUnknown(model, message, person) {
+function isChangeUnknown(model, message, person, change) {
   const { group, interruptedAt } = message
   const at = model.acceptedAt(message)
   const isDeleted = (/** @type {number} */ step) =>
     group.abandonedAt < at || model.dayOf(at) - model.dayOf(step) > (model.retention?.unread ?? Infinity)
   return Boolean(
     group?.memberships.some(
-      (each) => each.person === person && interruptedAt < each.leftAt && each.leftAt < at && isDeleted(each.leftAt)
+      (each) => each.person === person && interruptedAt < each[change] && each[change] < at && isDeleted(each[change])
     )
   )
 }
@@ -68,7 +68,7 @@ export function mayRead(model, device, message) {
   if (
     !isAuthor &&
     !isAddressed(model, message, device.person, 'possibly') &&
-    !isRemovalUnknown(model, message, device.person)
+    !isChangeUnknown(model, message, device.person, 'leftAt')
   )
     return false
   if (device.origin !== 'recovered' || device.recoveryKey.hasHistory || message.version) return true
@@ -131,8 +131,8 @@ export function permittedLosses(model, device, message) {
   const losses = []
   if (age > ttl || today > message.expiresDay || isErased(message)) losses.push('deleted')
   // Retention also deletes the message with the group key, which is older than the posts that use it.
-  if (isRestored || (message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, message))))
-    losses.push('no-key')
+  const mayKeyBeDeleted = message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, message))
+  if (isRestored || mayKeyBeDeleted || isChangeUnknown(model, message, device.person, 'joinedAt')) losses.push('no-key')
   return /** @type {any} */ (losses)
 }
 
