@@ -1,4 +1,9 @@
-"""Stock clients with persistent sessions, which publish numbers to bob and collect what their account receives."""
+"""Stock clients with persistent sessions, which publish numbers to bob and collect what their account receives.
+
+A client sets `subscribed` when it has its SUBACK, and counts its completed publishes in `published`. Neither library
+repeats an unanswered SUBSCRIBE in a resumed session. While MQTT.js resends after a reconnect, it holds new publishes
+outside its store, and fails them if that connection ends.
+"""
 
 import pathlib
 import shutil
@@ -14,20 +19,27 @@ const [, url, username, password, level] = process.argv
 const qos = Number(level)
 const client = require('mqtt').connect(url, { username, password, clientId: 'device', clean: false })
 client.on('error', () => {}).on('message', (topic, payload) => console.log(String(payload)))
-client.subscribe('from/#', { qos })
-require('readline').createInterface(process.stdin).on('line', (line) => client.publish('to/bob', line, { qos }))
+client.subscribeAsync('from/#', { qos }).then(() => console.log('subscribed'))
+const publish = (line) => client.publishAsync('to/bob', line, { qos }).then(() => console.log('published'))
+require('readline').createInterface(process.stdin).on('line', publish)
 """
 
 
 class Paho:
     def __init__(self, gateway, account, qos, port=None):
         self.account, self.qos, self.received = account, qos, []
+        self.subscribed, self.published = threading.Event(), 0
         self.client = paho.Client("device", clean_session=False)
         self.client.username_pw_set(account.name, account.password)
         self.client.on_message = lambda _client, _data, message: self.received.append(int(message.payload))
+        self.client.on_subscribe = lambda *_: self.subscribed.set()
+        self.client.on_publish = self.count_publish
         self.client.connect("127.0.0.1", port or gateway.ports["mqtt"])
         self.client.subscribe("from/#", qos)
         self.client.loop_start()
+
+    def count_publish(self, *_):
+        self.published += 1
 
     def publish(self, number):
         self.client.publish("to/bob", str(number), self.qos)
@@ -67,6 +79,7 @@ class Bridge(Paho):
 class MqttJs:
     def __init__(self, gateway, account, qos):
         self.account, self.qos, self.received = account, qos, []
+        self.subscribed, self.published = threading.Event(), 0
         words = f"mqtt://127.0.0.1:{gateway.ports['mqtt']}", account.name, account.password, str(qos)
         self.process = subprocess.Popen(
             ["node", "--input-type=commonjs", "-e", MQTT_JS, *words],
@@ -80,7 +93,12 @@ class MqttJs:
 
     def read(self):
         for line in self.process.stdout:
-            self.received.append(int(line))
+            if line == "subscribed\n":
+                self.subscribed.set()
+            elif line == "published\n":
+                self.published += 1
+            else:
+                self.received.append(int(line))
 
     def publish(self, number):
         print(number, file=self.process.stdin, flush=True)

@@ -8,6 +8,7 @@ import os
 import unittest
 
 from gateway_fixture import GatewayTest, wait_for
+from processes import poll
 from stock_clients import MOSQUITTO, Bridge, MqttJs, Paho
 
 KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), 500
@@ -19,16 +20,23 @@ class Kills(GatewayTest):
             client.publish(each)
         self.gateway.send(client.account.name, "--lines", input="".join(f"{each}\n" for each in numbers))
 
-    def has_arrived(self, count):
+    def streams(self):
+        for each in self.clients:
+            for direction, got in ("sent", self.sent[each.account.permalink]), ("received", each.received):
+                yield f"{type(each).__name__}, QoS {each.qos}, {direction}", each, direction, got
+
+    def missing(self, count):
+        """The number of messages that each incomplete stream lacks."""
         for each in self.gateway.inbox():
             self.sent[each["author"]].append(int(each["text"]))
-        return all(len(set(each)) == count for each in (*self.sent.values(), *(each.received for each in self.clients)))
+        return {name: count - len(set(got)) for name, _, _, got in self.streams() if len(set(got)) != count}
 
     def check(self, *kinds):
         self.clients = [kind(self.gateway, self.add_account(), qos) for kind in kinds for qos in (1, 2)]
         self.sent = {each.account.permalink: [] for each in self.clients}
         for each in self.clients:
             self.addCleanup(each.close)
+        wait_for("all subscriptions", lambda: all(each.subscribed.is_set() for each in self.clients), 60)
         interrupted = 0
         for kill in range(KILLS):
             wait_for("all clients", lambda: self.gateway.metrics()["mqtt_connections"] == len(self.clients), 60)
@@ -41,17 +49,20 @@ class Kills(GatewayTest):
                 while self.gateway.metrics()[metric] == before and not all(each.done() for each in work):
                     pass
                 self.gateway.kill()
-            interrupted += not self.has_arrived(numbers.stop)
+            for each in work:
+                each.result()
+            interrupted += bool(self.missing(numbers.stop))
             self.gateway.start()
-            wait_for("all messages", lambda count=numbers.stop: self.has_arrived(count), 120)
+            if not poll(lambda count=numbers.stop: not self.missing(count), 120):
+                self.fail(f"missing after kill {kill}: {self.missing(numbers.stop)}\n{self.gateway.words()[-4000:]}")
+            for each in self.clients:
+                wait_for("all answers", lambda client=each, count=numbers.stop: client.published == count, 120)
         expected = list(range(KILLS * MESSAGES_PER_KILL))
-        for each in self.clients:
-            for direction, got in ("sent", self.sent[each.account.permalink]), ("received", each.received):
-                name = f"{type(each).__name__}, QoS {each.qos}, {direction}"
-                print(f"{name}: {len(set(got))} messages, {len(got) - len(set(got))} duplicates")
-                # docs/reference/gateway-delivery.md has these two cases.
-                may_repeat = each.qos == 1 or (type(each) is Paho and direction == "sent")
-                self.assertTrue(sorted(set(got) if may_repeat else got) == expected, name)
+        for name, client, direction, got in self.streams():
+            print(f"{name}: {len(set(got))} messages, {len(got) - len(set(got))} duplicates")
+            # docs/reference/gateway-delivery.md has these two cases.
+            may_repeat = client.qos == 1 or (type(client) is Paho and direction == "sent")
+            self.assertTrue(sorted(set(got) if may_repeat else got) == expected, name)
         print(f"{interrupted} of {KILLS} kills have interrupted messages")
 
     def test_mqtt_js_and_paho(self):
