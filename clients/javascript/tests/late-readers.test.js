@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { Clock } from '../src/clock.js'
 import { CharterNotes } from '../src/groups/charter-notes.js'
+import { GroupNotes } from '../src/groups/group-notes.js'
 import { PostConfirmations } from '../src/groups/post-confirmations.js'
 import { dayMs } from '../src/values.js'
 import { links, startGroup } from './admins-support.js'
@@ -245,7 +246,7 @@ test('a former member asks for a confirmation again if its request was lost', as
   const lost = t.mock.method(PostConfirmations.prototype, 'answer', async () => {}).mock
   const asked = t.mock.method(PostConfirmations.prototype, 'ask').mock
   const admin = await open(tablet.store)
-  // The first connection can bring a newer charter, which causes a request on the second.
+  // The first connection can bring a newer charter, which causes another request.
   for (const text of ['first', 'second']) {
     const former = await open(cat.store)
     await until(() => asked.calls.some((call) => call.this === deviceOf(former).messenger.postConfirmations))
@@ -259,6 +260,23 @@ test('a former member asks for a confirmation again if its request was lost', as
   lost.restore()
   t.mock.getter(Clock.prototype, 'now', () => Date.now() + 2 * dayMs)
   await has(await open(cat.store), 'from Dan')
+})
+
+test('a member who learns of their removal while connected asks for a confirmation at once', async (t) => {
+  const { open, deviceOf, id, cat, tablet } = await missAuthor(t)
+  const { takeNote } = GroupNotes.prototype
+  // Retention has deleted the removal.
+  const deleted = t.mock.method(GroupNotes.prototype, 'takeNote', async function (note, ...rest) {
+    if (note.what !== 'roster') await takeNote.call(this, note, ...rest)
+  }).mock
+  const asked = t.mock.method(PostConfirmations.prototype, 'ask').mock
+  const former = await open(cat.store)
+  await until(() => asked.calls.some((call) => call.this === deviceOf(former).messenger.postConfirmations))
+  assert.ok(former.groups.some((group) => group.id === id))
+  deleted.restore()
+  await open(tablet.store)
+  await until(() => former.groups.length === 0)
+  await has(former, 'from Dan')
 })
 
 test('a former member reads the post of an author whose addition it cannot verify, once an admin confirms it', async (t) => {

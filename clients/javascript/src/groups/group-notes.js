@@ -84,6 +84,7 @@ export class GroupNotes {
     if (note.proposal && facts.device === self.key) proposals.advance(id, note.proposal)
     else if (!rosters.isMember(id)) proposals.advance(id) // The room no longer forwards the steps, so the proposals fail.
     if (['key', 'roster', 'charter'].includes(note.what)) await posts.release(id)
+    if (['roster', 'charter'].includes(note.what)) postConfirmations.askAfterChange()
   }
 
   /** @param {string} id @param {any} note @param {Uint8Array} secret @param {Facts} facts */

@@ -26,6 +26,7 @@ export class PostConfirmations {
   ])
 
   #parts
+  #hasReadInbox = false
 
   /** @param {import('../parts.js').MessengerParts<typeof PostConfirmations.uses>} parts */
   constructor(parts) {
@@ -47,6 +48,7 @@ export class PostConfirmations {
   /** The inbox has been read to its end, so no roster is waiting there. Retention can delete a request or its answer, so it is repeated. */
   ask() {
     const { state, charters, groupSync, clock } = this.#parts
+    this.#hasReadInbox = true
     const due = this.#waiting().filter(
       ({ post: { id, request } }) =>
         request?.charter !== charters.current(id).signature || request.time + request.delayMs < clock.now
@@ -60,6 +62,11 @@ export class PostConfirmations {
       const links = due.filter(({ post }) => post.id === id).map(({ link }) => link)
       groupSync.tellAdmins(id, { what: 'confirm', links })
     }
+  }
+
+  /** The answer to a `who` note can bring this identity's removal, or other admins, after the inbox has been read. */
+  askAfterChange() {
+    if (this.#hasReadInbox) this.ask()
   }
 
   /** @param {string} id @param {unknown} asked @param {Facts} facts */
