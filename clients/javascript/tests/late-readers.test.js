@@ -262,21 +262,63 @@ test('a former member asks for a confirmation again if its request was lost', as
   await has(await open(cat.store), 'from Dan')
 })
 
-test('a member who learns of their removal while connected asks for a confirmation at once', async (t) => {
-  const { open, deviceOf, id, cat, tablet } = await missAuthor(t)
+/** Cat reads her inbox as if retention had deleted the changes of the group. */
+async function returnWithoutChanges(t, { open, deviceOf, cat }) {
   const { takeNote } = GroupNotes.prototype
-  // Retention has deleted the removal.
   const deleted = t.mock.method(GroupNotes.prototype, 'takeNote', async function (note, ...rest) {
-    if (note.what !== 'roster') await takeNote.call(this, note, ...rest)
+    if (!['roster', 'charter'].includes(note.what)) await takeNote.call(this, note, ...rest)
   }).mock
   const asked = t.mock.method(PostConfirmations.prototype, 'ask').mock
-  const former = await open(cat.store)
-  await until(() => asked.calls.some((call) => call.this === deviceOf(former).messenger.postConfirmations))
-  assert.ok(former.groups.some((group) => group.id === id))
+  const returned = await open(cat.store)
+  await until(() => asked.calls.some((call) => call.this === deviceOf(returned).messenger.postConfirmations))
+  assert.equal(returned.groups.length, 1)
   deleted.restore()
-  await open(tablet.store)
+  return returned
+}
+
+test('a member who learns of their removal while connected asks for a confirmation at once', async (t) => {
+  const group = await missAuthor(t)
+  const former = await returnWithoutChanges(t, group)
+  await group.open(group.tablet.store)
   await until(() => former.groups.length === 0)
   await has(former, 'from Dan')
+})
+
+test('a former admin tells a member of their removal by an admin whose return they have missed', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await bob.leaveGroup(id)
+  await agree([ann, cat], [ann])
+  await cat.close()
+  await ann.changeGroup(id, { add: links(bob, dan) })
+  await ann.changeGroup(id, { promote: links(bob) })
+  await until(() => viewOf(bob)?.admins.length === 2)
+  await bob.changeGroup(id, { demote: links(ann) })
+  await bob.send(id, 'from the new admin')
+  await has(bob, 'from the new admin')
+  await bob.changeGroup(id, { remove: links(cat) })
+  await until(() => viewOf(ann).members.length === 3)
+  await Promise.all([ann.close(), bob.close(), dan.close()])
+  const former = await returnWithoutChanges(t, group)
+  await Promise.all([open(ann.store), open(bob.store)])
+  await until(() => former.groups.length === 0)
+  await has(former, 'from the new admin')
+})
+
+test("a member who has missed an author's return reads their post although the members are the same as before", async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat } = group
+  await bob.leaveGroup(id)
+  await agree([ann, cat], [ann])
+  await cat.close()
+  await ann.changeGroup(id, { add: links(bob) })
+  await until(() => viewOf(bob))
+  await bob.send(id, 'back again')
+  await has(ann, 'back again')
+  await Promise.all([ann.close(), bob.close()])
+  const returned = await returnWithoutChanges(t, group)
+  await open(ann.store)
+  await has(returned, 'back again')
 })
 
 test('a former member reads the post of an author whose addition it cannot verify, once an admin confirms it', async (t) => {

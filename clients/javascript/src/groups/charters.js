@@ -127,6 +127,12 @@ export class Charters {
     return this.remaining(id).admins.includes(who)
   }
 
+  /** Whether this identity was an admin under the charter with this signature. @param {string} id @param {unknown} signature */
+  wasAdminUnder(id, signature) {
+    const charter = [initialCharter(id), ...this.rowOf(id).chain].find((each) => each.signature === signature)
+    return Boolean(charter?.admins.includes(this.#parts.self.permalink))
+  }
+
   /** Whether this person may sign the charter after one with these roles. @param {string} id @param {string} who @param {Roles} [roles] */
   maySucceed(id, who, roles) {
     const { admins, successors } = this.active(id, roles)

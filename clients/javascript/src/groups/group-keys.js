@@ -90,10 +90,13 @@ export class GroupKeys {
     const members = this.#recipientsOf(roster).filter((who) => !unwanted.includes(who))
 
     const { devices, audience, announced } = this.#audienceOf(members)
+    // Only the key's `changes` tells a reader who has missed this identity's return that the post may be a member's.
+    const changesMin = roster.counts[self.permalink] > 1 ? changesOf(roster) : 0
     const fits = (/** @type {any} */ key) =>
       key.group === group &&
       key.audience === audience &&
       key.announced === announced &&
+      !(key.changes < changesMin) &&
       key.isUsed &&
       !key.superseded &&
       Math.abs(Date.now() - key.made) < lifetimeMs &&

@@ -109,8 +109,11 @@ export class GroupNotes {
       if (isOutdated && !charters.isAdmin(id)) groupSync.tellAsFormerAdmin(id, from, note.charter)
       groupSync.repeatLeave(id)
     }
+    // A former member may believe no present admin, and believes an earlier one only until they get the later charters.
+    const wasAdminForThem = !isMember && lacksCharter && charters.wasAdminUnder(id, note.charter)
+    if (wasAdminForThem && !charters.mayAnnounce(id)) groupSync.tellRoster(id, from)
     // A former member needs those that prove who has removed them.
-    if (lacksCharter && (isMember || charters.isAdmin(id))) groupSync.tellCharters(id, from)
+    if (lacksCharter && (isMember || wasAdminForThem || charters.isAdmin(id))) groupSync.tellCharters(id, from)
     const isInCharge = await charters.mayAnnounceNow(id, self.permalink)
     // A client of 0.3.0 asks and believes only the creator.
     if (!isInCharge && !(ownerOf(id) === self.permalink && note.charter === undefined)) return
