@@ -68,7 +68,7 @@ export class GroupNotes {
 
   /** @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {Standing} standing */
   async takeNote(note, bytes, facts, standing) {
-    const { groupKeys, groupSync, self, proposals, rosters, posts, postConfirmations } = this.#parts
+    const { groupKeys, self, proposals, rosters, posts, postConfirmations } = this.#parts
     const id = facts.group ?? note.group
     if (!isGroupId(id)) return
     const isProven = ['current', 'proven'].includes(standing)
@@ -79,8 +79,7 @@ export class GroupNotes {
     else if (note.what === 'confirm') await postConfirmations.answer(id, note.links, facts)
     else if (note.what === 'confirmed' && isProven) await postConfirmations.take(id, note.links, facts)
     else if (note.what === 'roster') await this.#takeRoster(id, note, bytes, facts, isProven)
-    else if (note.what === 'charter' && !(await this.#charterNotes.take(id, note, facts, isProven)))
-      groupSync.ask(id, facts.from)
+    else if (note.what === 'charter') await this.#takeCharters(id, note, facts, isProven)
     if (note.proposal && facts.device === self.key) proposals.advance(id, note.proposal)
     else if (!rosters.isMember(id)) proposals.advance(id) // The room no longer forwards the steps, so the proposals fail.
     if (['key', 'roster', 'charter'].includes(note.what)) await posts.release(id)
@@ -95,6 +94,16 @@ export class GroupNotes {
     const count = rosters.find(id)?.counts[self.permalink]
     if (count && !isIn(count) && !(note.changes >= changesOf(rosters.get(id))))
       sender.note(facts.from, { what: 'leave', group: id, count })
+  }
+
+  /** @param {string} id @param {any} note @param {Facts} facts @param {boolean} isProven */
+  async #takeCharters(id, note, facts, isProven) {
+    const { charters, groupSync, rosters, self } = this.#parts
+    const known = [...charters.current(id).admins, facts.from, self.permalink]
+    if (!(await this.#charterNotes.take(id, note, facts, isProven))) return void groupSync.ask(id, facts.from)
+    // This device has missed the promotion of an admin, so it may also have missed their changes, which the sender need not know.
+    const hasMissedAdmin = !facts.group && charters.current(id).admins.some((who) => !known.includes(who))
+    if (hasMissedAdmin && rosters.find(id)) groupSync.ask(id)
   }
 
   /** Charters carry their signatures, so any member passes them on. @param {string} id @param {any} note @param {Facts} facts */

@@ -1,0 +1,81 @@
+// Retention has deleted changes of a group before a member has read them.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { links, startGroup } from './admins-support.js'
+import { has } from './messengers.js'
+import { until } from './support.js'
+
+/** Lets the node delete this person's unread messages, and keep later messages. */
+async function expireInbox({ operate }, { permalink }) {
+  await operate('retention', 'set', '--read', '1s', '--unread', '1s', '--yes')
+  await until(async () => {
+    await sleep(250)
+    const members = (await operate('member', 'list', '--json')).trim().split('\n').map(JSON.parse)
+    return members.find(({ who }) => who === permalink).waiting_bytes === 0
+  })
+  await operate('retention', 'set', '--read', 'forever', '--unread', 'forever', '--yes')
+}
+
+/** Cat has read that Bob has left. Ann adds him again while Cat is offline. */
+async function missReturn(t) {
+  const group = await startGroup(t)
+  const { agree, id, ann, bob, cat } = group
+  await bob.leaveGroup(id)
+  await agree([ann, cat], [ann])
+  await cat.close()
+  await ann.changeGroup(id, { add: links(bob) })
+  await until(() => group.viewOf(bob))
+  await bob.send(id, 'expired')
+  await Promise.all([has(ann, 'expired'), has(bob, 'expired')])
+  return group
+}
+
+test("a member reads a post although its author's return and its key have expired", async (t) => {
+  const group = await missReturn(t)
+  const { open, id, ann, bob, cat } = group
+  await expireInbox(group, cat)
+  await bob.send(id, 'with the same key')
+  await has(ann, 'with the same key')
+  const returned = await open(cat.store)
+  await has(returned, 'with the same key')
+  await until(() => returned.missing.length === 0)
+})
+
+test("a member reads a post although its author's return has expired and its key shows no missed change", async (t) => {
+  const group = await missReturn(t)
+  const { open, deviceOf, id, ann, bob, cat } = group
+  await expireInbox(group, cat)
+  // The sum of a key is too low if its author has missed other changes, or has reused it with release 0.3.0.
+  const { sender } = deviceOf(bob)
+  const note = sender.note.bind(sender)
+  t.mock.method(sender, 'note', (to, fields, ...rest) =>
+    note(to, fields.what === 'key' ? { ...fields, changes: 0 } : fields, ...rest)
+  )
+  await bob.renewKey()
+  await bob.send(id, 'with a new key')
+  await has(ann, 'with a new key')
+  const returned = await open(cat.store)
+  await has(returned, 'with a new key')
+  await until(() => returned.missing.length === 0)
+})
+
+test('a member who was added again stays in the group after an admin who has left reports their removal', async (t) => {
+  const group = await startGroup(t)
+  const { open, deviceOf, agree, viewOf, id, ann, bob, cat, dan } = group
+  await cat.close()
+  await ann.changeGroup(id, { remove: links(cat), add: links(dan), promote: links(dan) })
+  await agree([ann, bob, dan], [ann, dan])
+  await ann.leaveGroup(id)
+  await agree([bob, dan], [dan])
+  await dan.changeGroup(id, { add: links(cat) })
+  await until(() => viewOf(bob).members.length === 3)
+  await Promise.all([bob.close(), dan.close()])
+  await expireInbox(group, cat)
+  const returned = await open(cat.store)
+  await until(() => deviceOf(returned).messenger.charters.isAdmin(id, dan.permalink))
+  const admin = await open(dan.store)
+  await until(() => viewOf(returned)?.members.includes(dan.permalink))
+  assert.deepEqual(viewOf(returned).members, links(bob, cat, dan).sort())
+  await agree([await open(bob.store), returned, admin], [dan])
+})
