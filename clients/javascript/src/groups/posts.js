@@ -86,7 +86,7 @@ export class Posts {
     if (former.length > 0) this.#parts.state.set({ [`post/gap/${id}`]: Object.fromEntries(former) })
   }
 
-  /** @param {string} id @param {string} author a former member @param {{ changes: number }} [key] of their post */
+  /** @param {string} id @param {string} author a former member @param {any} key of their post, if this device has it */
   #mayHaveMissedReturn(id, author, key) {
     const { state, rosters } = this.#parts
     const roster = rosters.get(id)
