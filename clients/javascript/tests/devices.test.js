@@ -216,7 +216,8 @@ test('a restored device asks for the keys that it has lost, and a later member g
   )
 })
 
-test('what a member posted before its removal stays valid on every device, and nothing later is', async (t) => {
+/** The node delivers a post behind its author's removal. Returns the reasons of the errors that the readers report. */
+async function deliverPostAfterRemoval(t, { hidesGap }) {
   const open = messengers(t, node)
   const [phoneStore, laptopStore] = [memoryStore(), memoryStore()]
   const [phone, anna] = [await open({ store: phoneStore }), await open()]
@@ -234,7 +235,9 @@ test('what a member posted before its removal stays valid on every device, and n
   const readers = new Set()
   t.mock.method(Posts.prototype, 'take', function (said, facts) {
     readers.add(this)
-    if (said.author !== anna.permalink || Number(said.number) <= inTime) return take.call(this, said, facts)
+    const number = Number(said.number)
+    if (number <= inTime) return take.call(this, said, facts)
+    if (said.author !== anna.permalink) return take.call(this, hidesGap ? { ...said, number: number - 1 } : said, facts)
     kept.push([said, facts])
   })
   await anna.send(id, 'slipped in')
@@ -259,10 +262,15 @@ test('what a member posted before its removal stays valid on every device, and n
       ['not_a_member']
     )
   }
-  assert.deepEqual(
-    [...new Set(reasons(open))].filter((reason) => reason !== 'withheld'),
-    ['not_a_member']
-  )
+  return [...new Set(reasons(open))]
+}
+
+test('what a member posted before its removal stays valid on every device, and nothing later is', async (t) => {
+  assert.deepEqual(await deliverPostAfterRemoval(t, { hidesGap: true }), ['not_a_member'])
+})
+
+test("a former member's post is not shown although a gap could hide their return", async (t) => {
+  assert.ok((await deliverPostAfterRemoval(t, { hidesGap: false })).includes('withheld'))
 })
 
 test('what a device sent before its removal stays valid, and nothing later is', async (t) => {
