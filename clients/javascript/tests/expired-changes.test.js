@@ -7,7 +7,9 @@ import { has } from './messengers.js'
 import { until } from './support.js'
 
 /** Lets the node delete this person's unread messages, and keep later messages. */
-async function expireInbox({ operate }, { permalink }) {
+async function expireInbox({ operate, ann }, { permalink }) {
+  // The room's messages do not count in `waiting_bytes`, so a later direct message shows when they are deleted.
+  await ann.send(permalink, 'expires last')
   await operate('retention', 'set', '--read', '1s', '--unread', '1s', '--yes')
   await until(async () => {
     await sleep(250)
