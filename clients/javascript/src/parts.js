@@ -4,7 +4,7 @@
  * @typedef {import('./messenger/messenger.js').Messenger} Messenger
  * @typedef {Omit<import('./device.js').Device, 'messenger'>} Core
  * @typedef {'groups' | 'rosters' | 'charters' | 'proposals' | 'rooms' | 'groupKeys' | 'groupNotes' | 'groupPosts' | 'groupSync' | 'posts' |
- *   'unannounced' | 'unconfirmed' | 'lateMembers' | 'postConfirmations' | 'unprovenChanges'} GroupPart
+ *   'unannounced' | 'unconfirmed' | 'lateMembers' | 'postConfirmations' | 'unprovenChanges' | 'gaps'} GroupPart
  * @typedef {GroupPart | 'history' | 'marks' | 'ownCopies' | 'contacts' | 'handover' | 'backlog'} MessengerPart
  * @typedef {Pick<Messenger, MessengerPart> & { messenger: Omit<Messenger, MessengerPart> }} OfMessenger
  * @typedef {readonly (keyof Core | keyof OfMessenger)[]} Names

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { links, startGroup } from './admins-support.js'
-import { has } from './messengers.js'
+import { has, texts } from './messengers.js'
 import { until } from './support.js'
 
 /** Lets the node delete this person's unread messages, and keep later messages. */
@@ -80,4 +80,94 @@ test('a member who was added again stays in the group after an admin who has lef
   await until(() => viewOf(returned)?.members.includes(dan.permalink))
   assert.deepEqual(viewOf(returned).members, links(bob, cat, dan).sort())
   await agree([await open(bob.store), returned, admin], [dan])
+})
+
+/** Ann and Bob are admins. Bob misses Ann's changes, and returns when she is offline. */
+async function missChangesAsAdmin(t, changesOf) {
+  const group = await startGroup(t)
+  const { open, agree, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.close()
+  for (const change of changesOf(group)) await ann.changeGroup(id, change)
+  await expireInbox(group, bob)
+  await ann.close()
+  return { ...group, bob: await open(bob.store) }
+}
+
+const removeAndAdd = (me) => [{ remove: links(me) }, { add: links(me) }]
+
+test("a removal takes effect although the admin has missed the member's removal and return", async (t) => {
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = await missChangesAsAdmin(t, ({ cat, dan }) => [
+    { add: links(dan) },
+    ...removeAndAdd(cat)
+  ])
+  await bob.changeGroup(id, { remove: links(cat) })
+  await until(() => !viewOf(cat) && !viewOf(dan).members.includes(cat.permalink))
+  const returned = await open(ann.store)
+  await agree([returned, bob, dan], [returned, bob])
+  assert.equal(texts(cat, id).length, 6)
+})
+
+test("a removal takes effect although the admin has missed the member's addition", async (t) => {
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = await missChangesAsAdmin(t, ({ dan }) => [
+    { add: links(dan) }
+  ])
+  await until(() => viewOf(dan))
+  await bob.changeGroup(id, { remove: links(dan) })
+  await until(() => !viewOf(dan) && viewOf(cat).members.length === 3)
+  const returned = await open(ann.store)
+  await agree([returned, bob, cat], [returned, bob])
+  assert.deepEqual(texts(dan, id), [])
+})
+
+test("an addition takes effect although the admin has missed the member's removal", async (t) => {
+  const { open, agree, viewOf, id, ann, bob, cat } = await missChangesAsAdmin(t, ({ cat }) => [{ remove: links(cat) }])
+  await until(() => !viewOf(cat))
+  await bob.changeGroup(id, { add: links(cat) })
+  await until(() => viewOf(cat))
+  const returned = await open(ann.store)
+  await agree([returned, bob, cat], [returned, bob])
+})
+
+test('a person who was never a member is not told of their removal', async (t) => {
+  const { deviceOf, id, bob, dan } = await missChangesAsAdmin(t, ({ cat }) => removeAndAdd(cat))
+  await bob.changeGroup(id, { remove: links(dan) })
+  await bob.send(dan.permalink, 'follows the removal')
+  await has(dan, 'follows the removal')
+  assert.deepEqual(deviceOf(dan).messenger.rosters.ids, [])
+})
+
+test("the only admin removes a member although they have missed the former admin's changes", async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
+  await agree([ann, bob, cat, dan], [ann, bob])
+  await bob.close()
+  for (const change of removeAndAdd(cat)) await ann.changeGroup(id, change)
+  await expireInbox(group, bob)
+  await ann.leaveGroup(id)
+  await until(() => viewOf(dan).members.length === 3)
+  await ann.close()
+  const returned = await open(bob.store)
+  await until(() => viewOf(returned).admins.length === 1)
+  await returned.changeGroup(id, { remove: links(cat) })
+  await agree([returned, dan], [returned])
+  await until(() => !viewOf(cat))
+})
+
+test('a member follows a handover to a former member whose return has expired', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { remove: links(cat) })
+  await agree([ann, bob], [ann])
+  await bob.close()
+  await ann.changeGroup(id, { add: links(cat), promote: links(cat) })
+  await ann.leaveGroup(id)
+  await until(() => viewOf(cat)?.members.length === 2)
+  await expireInbox(group, bob)
+  await cat.send(id, 'from the new admin')
+  const returned = await open(bob.store)
+  await has(returned, 'from the new admin')
+  await agree([returned, cat], [cat])
 })

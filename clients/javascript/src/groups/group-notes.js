@@ -17,6 +17,7 @@ export class GroupNotes {
     'charters',
     'clock',
     'create',
+    'gaps',
     'groupKeys',
     'groupSync',
     'lateMembers',
@@ -117,6 +118,8 @@ export class GroupNotes {
     if (from !== self.permalink && charters.isAdmin(id, from)) {
       if (isOutdated && !charters.isAdmin(id)) groupSync.tellAsFormerAdmin(id, from, note.charter)
       groupSync.repeatLeave(id)
+    } else if (isMember && isOutdated && this.#hasLeftGroupToReturnedAdmin(id)) {
+      groupSync.tellAsFormerAdmin(id, from, note.charter)
     }
     // A former member may believe no present admin, and believes an earlier one only until they get the later charters.
     const wasAdminForThem = !isMember && lacksCharter && charters.wasAdminUnder(id, note.charter)
@@ -132,6 +135,12 @@ export class GroupNotes {
     else if (needsRepair) groupSync.requestRepair(id)
     const isPosted = needsRepair && isInCharge && rosters.isMember(id)
     if (!isPosted && isOutdated) groupSync.tellRoster(id, from)
+  }
+
+  /** A member who has missed an admin's return does not believe that admin, so an earlier admin must confirm it. @param {string} id */
+  #hasLeftGroupToReturnedAdmin(id) {
+    const { rosters, charters } = this.#parts
+    return !rosters.isMember(id) && charters.remaining(id).admins.some((who) => rosters.get(id).counts[who] > 1)
   }
 
   /** @param {string} id @param {{ count: number, time?: number }} note @param {Facts} facts */
@@ -174,7 +183,7 @@ export class GroupNotes {
 
   /** @param {string} id @param {any} note @param {Uint8Array} bytes @param {Facts} facts @param {boolean} isProven */
   async #takeRoster(id, note, bytes, facts, isProven) {
-    const { charters, rosters, groupSync, self, unconfirmed, clock, unprovenChanges } = this.#parts
+    const { charters, rosters, groupSync, self, unconfirmed, clock, unprovenChanges, gaps } = this.#parts
     const { name, renamed, bot } = note
     if (!isGroupName(name) || !isHexId(bot) || bytes.length % entryBytes !== 0) return
     // The account snapshot can be ahead of the inbox, and show the author of a void proposal as an admin again.
@@ -188,8 +197,9 @@ export class GroupNotes {
     const news = entries.filter(([who, count]) => !(count <= known[who]))
     const believed = Object.fromEntries(isProven ? entries : this.#removalsAmong(id, entries))
     const missesName = renamed > charters.rowOf(id).renamed && !(mayAnnounce && isProven)
-    if (missesName || news.some(([who, count]) => !mayAnnounce || believed[who] !== count))
-      groupSync.ask(id, facts.from)
+    const missesCounts = news.some(([who, count]) => !mayAnnounce || believed[who] !== count)
+    if (missesName || missesCounts) groupSync.ask(id, facts.from)
+    if (missesCounts && mayAnnounce) gaps.noteUncertainRoster(id)
     // A name from the far future could never be replaced.
     const renaming = 1000 * renamed < clock.now + dayMs ? { name, renamed } : undefined
     const missedRenaming = missesName ? renaming : undefined

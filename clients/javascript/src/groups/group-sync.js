@@ -17,6 +17,7 @@ export class GroupSync {
   static uses = /** @type {const} */ ([
     'charters',
     'closed',
+    'gaps',
     'groupPosts',
     'lateMembers',
     'messenger',
@@ -206,8 +207,9 @@ export class GroupSync {
 
   /** @param {Map<string, import('./rosters.js').Roster>} [earlier] the rosters as of the backup, if they are known */
   repairAfterRestore(earlier) {
-    const { rosters, charters, self, rooms, lateMembers } = this.#parts
+    const { rosters, charters, self, rooms, lateMembers, gaps } = this.#parts
     for (const { id } of rosters.all) {
+      gaps.noteUncertainRoster(id)
       // The restored room may know only admins who have stepped down since.
       if (!charters.isAdmin(id)) {
         if (charters.rowOf(id).chain.some(({ by }) => by === self.permalink)) rooms.admitAll(id)

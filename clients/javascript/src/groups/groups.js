@@ -5,7 +5,7 @@ import { SignetError } from '../errors.js'
 import { isHexId, mayBeUnawaited, permalinkOf, unique, wrong } from '../values.js'
 import { PendingChanges } from './pending-changes.js'
 import { isGroupName, membersMax, nameBytesMax } from './roster-entries.js'
-import { isIn, membersOf, ownerOf } from './rosters.js'
+import { isIn, membersOf, nextCount, ownerOf } from './rosters.js'
 
 /** @typedef {import('./charters.js').Change} Change */
 
@@ -30,6 +30,7 @@ export class Groups {
     'attachment',
     'backlog',
     'charters',
+    'gaps',
     'groupPosts',
     'groupSync',
     'messenger',
@@ -229,16 +230,17 @@ export class Groups {
    * @param {string} id @param {Change} change @param {{ name: string, bot: string }} [created]
    */
   #apply(id, change, created) {
-    const { rosters, self, unannounced, charters, rooms, groupSync } = this.#parts
+    const { rosters, self, unannounced, charters, rooms, groupSync, gaps } = this.#parts
     const countOf = (/** @type {string} */ who) => rosters.find(id)?.counts[who] ?? 0
-    const remove = change.remove?.filter((who) => isIn(countOf(who))) ?? []
+    const floor = gaps.countFloor(id)
+    const remove = change.remove?.filter((who) => floor > 0 || isIn(countOf(who))) ?? []
+    const known = remove.filter((who) => countOf(who) > 0)
     const admitted = change.add?.filter((who) => created || who !== self.permalink) ?? []
     // A listed member may have left without the admin's knowledge, so their count must exceed that of a leave.
-    const stepOf = (/** @type {string} */ who) => Number(admitted.includes(who)) + Number(isIn(countOf(who)))
     /** @type {import('./roster-entries.js').Entry[]} */
-    const changed = [...admitted, ...remove].map((who) => [who, countOf(who) + stepOf(who)])
+    const changed = [...admitted, ...remove].map((who) => [who, nextCount(admitted.includes(who), countOf(who), floor)])
     // The application may be repeating a call that has changed the roster and then failed.
-    const isRepeated = remove.length === 0 && admitted.every((who) => isIn(countOf(who))) && unannounced.has(id)
+    const isRepeated = changed.every(([who, count]) => isIn(count) === isIn(countOf(who))) && unannounced.has(id)
     const charter = charters.next(id, change)
     const { chain } = charters.rowOf(id)
     charters.merge(id, {
@@ -247,7 +249,7 @@ export class Groups {
     })
     rosters.apply(id, { ...created, counts: Object.fromEntries(changed) }, { isFinal: false })
     rooms.admit(id, admitted, remove)
-    for (const who of remove) groupSync.tellRoster(id, who)
+    for (const who of known) groupSync.tellRoster(id, who)
     for (const who of chain.length > 0 ? admitted : []) groupSync.tellCharters(id, who)
     unannounced.add(id, Object.fromEntries(changed))
     if (isRepeated) rooms.admitAll(id)

@@ -7,7 +7,7 @@ import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
 import { attempt, fingerprintOf, isGroupId, isHexId, readLine, sortable, textOf } from '../values.js'
 import { rememberedMs } from '../messenger/history.js'
-import { changesOf, formerMembersOf } from './rosters.js'
+import { changesOf } from './rosters.js'
 
 /**
  * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from an admin.
@@ -21,16 +21,14 @@ const heldMax = 1000
 /** How many recent post links are kept for each device, for the cutoff when its owner leaves the group. */
 const recentMax = 16
 
-/**
- * Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `post/gap/ID`, the counts of the former
- * members when posts were last found missing; `held/…`, posts without their key or roster.
- */
+/** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
 export class Posts {
   static uses = /** @type {const} */ ([
     'attachment',
     'charters',
     'clock',
     'directory',
+    'gaps',
     'groupKeys',
     'groupNotes',
     'groupSync',
@@ -59,7 +57,7 @@ export class Posts {
 
   /** @param {any} forwarded @param {Facts} facts of the room's message */
   async take({ room: id, signed, number, author, file }, { from: bot, index, position }) {
-    const { state, self, rosters, lateMembers, charters, groupSync } = this.#parts
+    const { state, self, rosters, lateMembers, charters, groupSync, gaps } = this.#parts
     /** @type {Post} */
     const post = { id, signed, number: attempt(() => Number(number)) ?? NaN, bot, index, position }
     const roster = rosters.find(id)
@@ -74,23 +72,11 @@ export class Posts {
       this.#parts.report(new SignetError('withheld', what, { group: id }))
       groupSync.askForMissedChange(id)
     }
-    if (roster && hasGap) this.#noteGap(id, roster)
+    if (roster && hasGap) gaps.noteMissingPosts(id)
+    else if (roster && last === undefined && post.number > 1) gaps.noteUncertainRoster(id)
     state.set({ [`post/${id}`]: post.number })
     lateMembers.forward(post, file)
     await this.#openOrHold(post)
-  }
-
-  /** The missing posts may have added any of the former members again. @param {string} id @param {import('./rosters.js').Roster} roster */
-  #noteGap(id, roster) {
-    const former = formerMembersOf(roster).map((who) => [who, roster.counts[who]])
-    if (former.length > 0) this.#parts.state.set({ [`post/gap/${id}`]: Object.fromEntries(former) })
-  }
-
-  /** @param {string} id @param {string} author a former member @param {any} key of their post, if this device has it */
-  #mayHaveMissedReturn(id, author, key) {
-    const { state, rosters } = this.#parts
-    const roster = rosters.get(id)
-    return key?.changes > changesOf(roster) || state.get(`post/gap/${id}`)?.[author] === roster.counts[author]
   }
 
   /** A post that the room has not sent to this identity (late-members.js). @param {any} note @param {Uint8Array} signed @param {Facts} facts */
@@ -305,7 +291,8 @@ export class Posts {
       groupKeys,
       groupNotes,
       groupSync,
-      charters
+      charters,
+      gaps
     } = this.#parts
     const { id, number, index, position } = post
     const isAfterJoining = !(position <= self.stored.joined?.old)
@@ -327,7 +314,8 @@ export class Posts {
     const key = groupKeys.find(post.key)
     let wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
     // Retention may have deleted the change that has added the author again. The post then waits for the roster.
-    if (wasMember === 'no' && this.#mayHaveMissedReturn(id, outside.from, key)) wasMember = 'unknown'
+    if (wasMember === 'no' && (key?.changes > changesOf(rosters.get(id)) || gaps.mayHideReturn(id, outside.from)))
+      wasMember = 'unknown'
     if (wasMember === 'unknown' && post.isConfirmed) wasMember = 'unproven'
     if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
     post.wasMember = wasMember === 'yes'

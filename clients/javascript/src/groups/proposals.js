@@ -1,8 +1,11 @@
 import { SignetError } from '../errors.js'
 import { mayBeUnawaited, sortable } from '../values.js'
-import { formerMembersOf, isIn } from './rosters.js'
+import { formerMembersOf, isIn, nextCount } from './rosters.js'
 
-/** @typedef {import('./charters.js').Change & { group: string }} Proposal */
+/**
+ * `floor`: the lowest count that each added or removed person must get (gaps.js). `unknown`: those to be removed who had no count.
+ * @typedef {import('./charters.js').Change & { group: string, floor?: number, unknown?: string[] }} Proposal
+ */
 
 /** A post names each person three times: inside its box, outside it, and for the room. */
 const entriesPerProposal = 40
@@ -19,6 +22,7 @@ export class Proposals {
     'backlog',
     'charters',
     'closed',
+    'gaps',
     'groupSync',
     'lateMembers',
     'messenger',
@@ -35,6 +39,8 @@ export class Proposals {
   #waiters = new Map()
   /** The names of those that an earlier run has left. */
   #earlier
+  /** The names of those of which a step has come back in this run. @type {Set<string>} */
+  #forwarded = new Set()
 
   /** @param {import('../parts.js').MessengerParts<typeof Proposals.uses>} parts */
   constructor(parts) {
@@ -101,10 +107,11 @@ export class Proposals {
     for (const id of new Set(this.#of().map(([, { group }]) => group))) this.advance(id)
   }
 
-  /** Takes the next step of the group's oldest proposal. @param {string} id @param {string} [only] if it has this name */
+  /** Takes the next step of the group's oldest proposal. @param {string} id @param {string} [only] if it has this name; its step has come back */
   advance(id, only) {
     const [name, proposal] = this.#of(id)[0] ?? []
     if (!name || name !== (only ?? name) || this.#parts.closed) return
+    if (only) this.#forwarded.add(name)
     try {
       // If the post is refused, the change is kept for when the room works again.
       if (
@@ -121,6 +128,7 @@ export class Proposals {
       this.#reject(name, error)
     }
     this.#parts.state.set({ [`proposal/${name}`]: null })
+    this.#forwarded.delete(name)
     this.advance(id)
   }
 
@@ -155,27 +163,29 @@ export class Proposals {
     if (charter) return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
 
     const { counts } = rosters.get(id)
-    const people = [...remove.filter((who) => isIn(counts[who])), ...add.filter((who) => !isIn(counts[who]))].slice(
-      0,
-      entriesPerProposal
-    )
+    const { floor = 0, unknown = [] } = this.#withFloor(name, proposal)
+    const needsStep = (/** @type {string} */ who) =>
+      isIn(counts[who]) !== add.includes(who) || (who !== self.permalink && (counts[who] ?? 0) < floor)
+    const people = [...remove, ...add].filter(needsStep).slice(0, entriesPerProposal)
+    // The change may only seem to hold already. The number of an empty step shows whether this device has missed posts.
+    const needsCheck = add.length + remove.length > 0 && !this.#forwarded.has(name)
     const renaming =
       proposal.name !== undefined && proposal.name !== rosters.show(id).name && charters.renaming(id, proposal.name)
-    if (people.length > 0 || renaming) {
+    if (people.length > 0 || renaming || needsCheck) {
       const admit = {
         add: people.filter((who) => add.includes(who)),
         remove: people.filter((who) => remove.includes(who))
       }
       return groupSync.postEntries(
         id,
-        people.map((who) => [who, (counts[who] ?? 0) + 1]),
+        people.map((who) => [who, nextCount(add.includes(who), counts[who], floor)]),
         { ...renaming, proposal: name, under: charters.current(id).number },
         admit
       )
     }
 
     for (const who of add) groupSync.tellCharters(id, who)
-    for (const who of remove) if (counts[who]) groupSync.tellRoster(id, who)
+    for (const who of remove) if (counts[who] && !unknown.includes(who)) groupSync.tellRoster(id, who)
     // An earlier room bot ignores what a post admits.
     if (remove.length > 0) lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
     if (add.length + remove.length > 0) rooms.admit(id, add, remove)
@@ -185,6 +195,17 @@ export class Proposals {
     const last = { demote: [self.permalink], group: id }
     state.set({ [`proposal/${name}`]: last })
     return this.#postNextStep(name, last)
+  }
+
+  /** Stores the floor once it is needed, so that the steps reach it. @param {string} name @param {Proposal} proposal @returns {Proposal} */
+  #withFloor(name, proposal) {
+    const { gaps, rosters, state } = this.#parts
+    const { group: id, add = [], remove = [] } = proposal
+    const floor = gaps.countFloor(id)
+    if (proposal.floor || !floor || add.length + remove.length === 0) return proposal
+    const stored = { ...proposal, floor, unknown: remove.filter((who) => !rosters.get(id).counts[who]) }
+    state.set({ [`proposal/${name}`]: stored })
+    return stored
   }
 
   /** @param {Error} error */

@@ -21,6 +21,11 @@ const smallGroupMax = 32
 const strangerBytesMax = 2 * 1024 * 1024
 
 export const isIn = (count = 0) => count % 2 === 1
+/** The lowest count that exceeds the known one, is at least `floor`, and has this meaning. @param {boolean} isMember */
+export function nextCount(isMember, known = 0, floor = 0) {
+  const count = Math.max(known + 1, floor)
+  return isIn(count) === isMember ? count : count + 1
+}
 export const ownerOf = (/** @type {string} */ id) => id.slice(0, 64)
 export const membersOf = (/** @type {Pick<Roster, 'counts'>} */ { counts }) =>
   Object.keys(counts)

@@ -2,6 +2,7 @@ import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
 import { fileType } from '../files/tree.js'
 import { Charters } from '../groups/charters.js'
+import { Gaps } from '../groups/gaps.js'
 import { GroupKeys } from '../groups/group-keys.js'
 import { GroupNotes } from '../groups/group-notes.js'
 import { GroupPosts } from '../groups/group-posts.js'
@@ -81,6 +82,7 @@ export class Messenger {
     this.groupSync = parts.create(GroupSync)
     this.unannounced = parts.create(Unannounced)
     this.posts = parts.create(Posts)
+    this.gaps = parts.create(Gaps)
     this.postConfirmations = parts.create(PostConfirmations)
     this.unprovenChanges = parts.create(UnprovenChanges)
     this.unconfirmed = parts.create(Unconfirmed)
