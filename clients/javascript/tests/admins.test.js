@@ -48,6 +48,26 @@ test('concurrent changes by two admins converge', async (t) => {
   await agree(remaining, remaining, 'Crew')
 })
 
+test('the first of two proposed charters counts, although it has arrived before its predecessor', async (t) => {
+  const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  const sign = (me, previous, admins) =>
+    signCharter(id, previous, { admins: links(...admins), successors: [] }, deviceOf(me).self)
+  const predecessor = sign(ann, deviceOf(ann).messenger.charters.current(id), [bob, ann])
+  for (const [me, charter] of [
+    [ann, sign(ann, predecessor, [ann, bob, cat])],
+    [ann, predecessor],
+    [bob, sign(bob, predecessor, [bob])]
+  ]) {
+    const { groupSync, rooms } = deviceOf(me).messenger
+    await groupSync.postCharters(id, [charter], { proposal: 'step' }, rooms.managersOf(id, charter))
+    await me.send(id, charter.signature)
+    await has(cat, charter.signature)
+  }
+  assert.deepEqual(viewOf(cat).admins, links(ann, bob, cat))
+})
+
 test('a member who is newer than the backup learns of a removal that could not reach them', async (t) => {
   const { open, agree, backUp, restore, operate, viewOf, id, ann, bob, cat } = await startGroup(t)
   await operate('member', 'admission', 'closed') // so that Ann cannot publish Eve's identity again

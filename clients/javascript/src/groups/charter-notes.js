@@ -7,10 +7,12 @@ import { initialCharter, readCharter } from './charter.js'
 /** @typedef {import('./charter.js').Charter} Charter */
 
 export const chartersANote = 50
+const earlyProposalsMax = 8
 
 /**
  * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
- * Durable: `doubt/ID`, the number of a charter that may be outdated; and `unverified/ID`, the highest number of one that was not taken.
+ * Durable: `doubt/ID`, the number of a charter that may be outdated; `unverified/ID`, the highest number of one that was not taken;
+ * and `earlyCharters/ID`, the last proposed charters that arrived before their predecessors, with their senders.
  */
 export class CharterNotes {
   static uses = /** @type {const} */ ([
@@ -44,13 +46,31 @@ export class CharterNotes {
     const number = note.charters.at(-1)?.number
     if (facts.group && Number.isSafeInteger(number) && number > (state.get(`unverified/${id}`) ?? 0))
       state.set({ [`unverified/${id}`]: number })
+    if (facts.group && note.proposal && isProven && number > charters.current(id).number + 1) {
+      const early = [...(state.get(`earlyCharters/${id}`) ?? []), [note.charters.at(-1), facts.from]]
+      state.set({ [`earlyCharters/${id}`]: early.slice(-earlyProposalsMax) })
+    }
     return false
+  }
+
+  /** Of two proposals with one number, the first that the room has forwarded counts, even if it could not be verified then. @param {string} id */
+  async #takeEarlyProposals(id) {
+    const { charters, state } = this.#parts
+    const early = state.get(`earlyCharters/${id}`)
+    if (!early) return
+    for (const [charter, from] of early) {
+      if (charter.number === charters.current(id).number + 1)
+        await this.#takeProven(id, { charters: [charter], proposal: true }, from)
+    }
+    const later = early.filter((/** @type {any} */ [{ number }]) => number > charters.current(id).number + 1)
+    state.set({ [`earlyCharters/${id}`]: later.length > 0 ? later : null })
   }
 
   /** @param {string} id @param {any} note @param {import('../message.js').Facts} facts @param {boolean} isProven */
   async #tryToTake(id, note, facts, isProven) {
     const { charters, removals, state } = this.#parts
     if (note.proposal && this.isDoubtful(id, charters.current(id).number, facts.device)) return false
+    if (note.proposal) await this.#takeEarlyProposals(id)
     if (isProven) return this.#takeProven(id, note, facts.from)
     await this.#takeProven(id, { ...note, charters: removals.provenCharters(note.charters, facts) }, facts.from)
     const { number } = charters.current(id)
