@@ -72,8 +72,9 @@ export class Posts {
       this.#parts.report(new SignetError('withheld', what, { group: id }))
       groupSync.askForMissedChange(id)
     }
-    if (roster && hasGap) gaps.noteMissingPosts(id)
-    else if (roster && last === undefined && post.number > 1) gaps.noteUncertainRoster(id)
+    const beginsLate = last === undefined && post.number > 1
+    if (roster && (hasGap || (beginsLate && !rosters.isMember(id)))) gaps.noteMissingPosts(id)
+    else if (roster && beginsLate) gaps.noteUncertainRoster(id)
     state.set({ [`post/${id}`]: post.number })
     lateMembers.forward(post, file)
     await this.#openOrHold(post)
@@ -310,6 +311,8 @@ export class Posts {
     if (charterNote) await groupNotes.takeNote(charterNote, new Uint8Array(0), outside, standing)
     // Its box only tells its author which proposal has come back.
     if (charterNote && outside.device !== self.key) return true
+    // The room forwards posts only to members, so the missing posts may have added this identity again.
+    if (!membership && rosters.find(id) && gaps.mayHideReturn(id, self.permalink)) groupSync.ask(id, outside.from)
     post.key = keyNamedIn(box)
     const key = groupKeys.find(post.key)
     let wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
