@@ -138,7 +138,7 @@ export class Groups {
 
   /** The last admin appoints the first successor whose client supports that. @param {string} id */
   async leave(id) {
-    const { rosters, charters, groupPosts, self, readers, account, attachment } = this.#parts
+    const { rosters, charters, groupPosts, groupSync, self, readers, account, attachment } = this.#parts
     // Earlier changes come first. While offline, those that need no lookup are stored within this task.
     const earlier = this.#pending.unstored(id)
     if (earlier.length > 0) await (attachment.connection ? Promise.all(earlier) : attachment.pause(0))
@@ -150,7 +150,10 @@ export class Groups {
     const removals = this.#parts.proposals.removals(id)
     const candidates = [...successors, ...members].filter((who) => !removals.includes(who))
     const successor = isCurrent && admins.join() === self.permalink && candidates.find(canSucceed)
-    await Promise.all([successor && this.#apply(id, { promote: [successor] }), groupPosts.postLeave(id)])
+    const handover = successor && this.#apply(id, { promote: [successor] })
+    // Whoever has missed a change of this admin would no longer believe it after reading the leave.
+    if (charters.isAdmin(id) && members.length > 1) groupSync.unawaited(groupSync.postRoster(id))
+    await Promise.all([handover, groupPosts.postLeave(id)])
     await account.flush()
   }
 
