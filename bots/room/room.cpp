@@ -163,6 +163,10 @@ SIGNET_BOT(room) {
   each.on_timer("send", [](context& c) { send_on(c); });
   // Clients ask before they appoint an admin, because earlier releases of this bot know none.
   each.on_query("has-admins", [](context& c) { c.reply("yes"); });
+  // Retention may have deleted the newest charter from an admin's inbox.
+  each.on_query("charter", [](context& c) {
+    c.reply(std::to_string(c.state<Room>().getCharter()) + (may_admit(c, {}) ? " admin" : ""));
+  });
 
   each.on<Join>([](context& c, Join::Reader) {
     c.validate(!owner_of(c) && !c.table<Member>("banned").find(c.user()), "You may not join this room.");

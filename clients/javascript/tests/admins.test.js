@@ -48,6 +48,21 @@ test('concurrent changes by two admins converge', async (t) => {
   await agree(remaining, remaining, 'Crew')
 })
 
+for (const other of ['promote', 'add']) {
+  test(`a promotion holds although another device of the only admin calls ${other} at the same time`, async (t) => {
+    const { open, deviceOf, agree, concurrently, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+    const laptop = await open(undefined, { identity: await ann.addDevice() })
+    await until(() => viewOf(laptop))
+    const change = other === 'promote' ? { promote: links(cat) } : { add: links(dan) }
+    assert.deepEqual(await concurrently([ann, { promote: links(bob) }], [laptop, change]), ['done', 'done'])
+    if (other === 'promote') await agree([ann, bob, cat], [ann, bob, cat])
+    else await agree([ann, bob, cat, dan], [ann, bob])
+    await until(() => viewOf(laptop).admins.includes(bob.permalink))
+    const { bot } = deviceOf(bob).messenger.rosters.get(id)
+    await until(async () => (await bob.query(bot, 'charter', { actor: `room/${id}` })).endsWith(' admin'))
+  })
+}
+
 test('the first of two proposed charters counts, although it has arrived before its predecessor', async (t) => {
   const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
   await ann.changeGroup(id, { promote: links(bob) })

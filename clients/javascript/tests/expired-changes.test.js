@@ -140,12 +140,14 @@ test('a person who was never a member is not told of their removal', async (t) =
 
 test("the only admin removes a member although they have missed the former admin's changes", async (t) => {
   const group = await startGroup(t)
-  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  const { open, deviceOf, agree, viewOf, id, ann, bob, cat, dan } = group
   await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
   await agree([ann, bob, cat, dan], [ann, bob])
   await bob.close()
   for (const change of removeAndAdd(cat)) await ann.changeGroup(id, change)
   await expireInbox(group, bob)
+  // The roster that precedes a leave would repeat the missed changes.
+  t.mock.method(deviceOf(ann).messenger.groupSync, 'postRoster', async () => [])
   await ann.leaveGroup(id)
   await until(() => viewOf(dan).members.length === 3)
   await ann.close()
@@ -170,4 +172,86 @@ test('a member follows a handover to a former member whose return has expired', 
   const returned = await open(bob.store)
   await has(returned, 'from the new admin')
   await agree([returned, cat], [cat])
+})
+
+for (const how of ['was removed', 'has left']) {
+  test(`a person who ${how} gets the group back although their addition has expired`, async (t) => {
+    const group = await startGroup(t)
+    const { open, agree, viewOf, id, ann, bob, cat } = group
+    await (how === 'has left' ? cat.leaveGroup(id) : ann.changeGroup(id, { remove: links(cat) }))
+    await until(() => !viewOf(cat) && viewOf(ann).members.length === 2)
+    await cat.catchUp()
+    await cat.close()
+    await ann.changeGroup(id, { add: links(cat) })
+    await until(() => viewOf(bob).members.length === 3)
+    await expireInbox(group, cat)
+    const returned = await open(cat.store)
+    // This post has the key from before the removal, which shows no missed change.
+    await ann.send(id, 'after the return')
+    await agree([ann, bob, returned], [ann])
+  })
+}
+
+test('a renaming takes effect although the admin has missed another one', async (t) => {
+  const { open, agree, viewOf, id, ann, bob, cat } = await missChangesAsAdmin(t, () => [{ name: 'Other' }])
+  await until(() => viewOf(cat).name === 'Other')
+  await bob.changeGroup(id, { name: 'Team' })
+  const returned = await open(ann.store)
+  await agree([returned, bob, cat], [returned, bob])
+})
+
+test('a demotion takes effect although the admin has missed the promotion', async (t) => {
+  const { open, agree, viewOf, id, ann, bob, cat } = await missChangesAsAdmin(t, ({ cat }) => [{ promote: links(cat) }])
+  await until(() => viewOf(cat).admins.length === 3)
+  await bob.changeGroup(id, { demote: links(cat) })
+  const returned = await open(ann.store)
+  await agree([returned, bob, cat], [returned, bob])
+})
+
+test('an admin who cannot get a missed charter changes members but no roles, and undoes no promotion', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.close()
+  await ann.changeGroup(id, { promote: links(cat) })
+  await until(() => viewOf(cat).admins.length === 3)
+  await expireInbox(group, bob)
+  await Promise.all([ann.close(), cat.close()])
+  const returned = await open(bob.store)
+  await assert.rejects(returned.changeGroup(id, { demote: links(cat) }), { code: 'withheld', group: id })
+  await returned.changeGroup(id, { add: links(dan) })
+  const others = await Promise.all([open(ann.store), open(cat.store)])
+  await agree([...others, returned, dan], [ann, bob, cat])
+  await returned.changeGroup(id, { demote: links(cat) })
+  await agree([...others, returned, dan], [ann, bob])
+})
+
+test('a removal is refused if the admin has missed their own demotion', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.close()
+  await ann.changeGroup(id, { demote: links(bob) })
+  await until(() => viewOf(cat).admins.length === 1)
+  await expireInbox(group, bob)
+  await Promise.all([ann.close(), cat.close()])
+  const returned = await open(bob.store)
+  await assert.rejects(returned.changeGroup(id, { remove: links(cat) }), { code: 'withheld', group: id })
+  await agree([await open(ann.store), returned, await open(cat.store)], [ann])
+})
+
+test('a successor lists a member whose addition has expired before the handover', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await bob.close()
+  await ann.changeGroup(id, { add: links(dan) })
+  await until(() => viewOf(dan))
+  await expireInbox(group, bob)
+  await ann.leaveGroup(id)
+  await until(() => viewOf(dan).members.length === 3)
+  await ann.close()
+  const returned = await open(bob.store)
+  await agree([returned, cat, dan], [returned])
 })

@@ -52,8 +52,13 @@ export function readCharter(id, previous, claimed) {
   return isValid ? charter : undefined
 }
 
+/** A charter that changes the admins wins over one that only updates the successors. @param {Charter[]} chain */
+function rankOf(chain) {
+  const last = chain.at(-1)
+  const changesAdmins = last?.admins.join() !== (chain.at(-2)?.admins.join() ?? last?.by)
+  return `${Number(changesAdmins)} ${last?.signature}`
+}
+
 /** The order in which conflicting chains replace each other. @type {(one: Charter[], other: Charter[]) => boolean} */
 export const isLaterChain = (one, other) =>
-  one.length === other.length
-    ? String(one.at(-1)?.signature) > String(other.at(-1)?.signature)
-    : one.length > other.length
+  one.length === other.length ? rankOf(one) > rankOf(other) : one.length > other.length

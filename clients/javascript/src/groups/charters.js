@@ -18,7 +18,17 @@ import { isIn, membersOf } from './rosters.js'
  * drops unknown fields of a roster from the account snapshot.
  */
 export class Charters {
-  static uses = /** @type {const} */ (['account', 'attachment', 'clock', 'emit', 'readers', 'rosters', 'self', 'state'])
+  static uses = /** @type {const} */ ([
+    'account',
+    'attachment',
+    'clock',
+    'emit',
+    'readers',
+    'rooms',
+    'rosters',
+    'self',
+    'state'
+  ])
 
   #parts
   /** People whom neither this device nor the node knows. @type {Set<string>} */
@@ -51,7 +61,7 @@ export class Charters {
 
   /** Takes what has been verified, or comes from another device of this identity. @param {string} id @param {Partial<Row>} news */
   merge(id, { chain = [], signers = {}, name = '', renamed = 0 }) {
-    const { state, account, rosters } = this.#parts
+    const { state, account, rosters, rooms } = this.#parts
     const before = this.rowOf(id)
     const isLater = renamed === before.renamed ? renamed > 0 && name > before.name : renamed > before.renamed
     const longer = Object.entries(signers).filter(
@@ -66,6 +76,9 @@ export class Charters {
     if (isSameJson(row, before)) return
     state.set({ [`charter/${id}`]: row })
     account.changed()
+    // The room may have the admins of a charter that has just been replaced.
+    const isReplaced = before.chain.some(({ signature }, i) => signature !== row.chain[i].signature)
+    if (isReplaced && rosters.isMember(id) && this.isAdmin(id)) rooms.admit(id, [], [])
     if (rosters.isMember(id) && (row.chain !== before.chain || row.name !== before.name))
       this.#parts.emit('group', rosters.show(id))
   }

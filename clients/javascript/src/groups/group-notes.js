@@ -81,7 +81,7 @@ export class GroupNotes {
     else if (note.what === 'confirmed' && isProven) await postConfirmations.take(id, note.links, facts)
     else if (note.what === 'roster') await this.#takeRoster(id, note, bytes, facts, isProven)
     else if (note.what === 'charter') await this.#takeCharters(id, note, facts, isProven)
-    if (note.proposal && facts.device === self.key) proposals.advance(id, note.proposal)
+    if (note.proposal && facts.device === self.key) proposals.advance(id, note)
     else if (!rosters.isMember(id)) proposals.advance(id) // The room no longer forwards the steps, so the proposals fail.
     if (['key', 'roster', 'charter'].includes(note.what)) await posts.release(id)
     if (['roster', 'charter'].includes(note.what)) postConfirmations.askAfterChange()

@@ -31,7 +31,8 @@ export class GroupSync {
   ])
 
   #parts
-  #asked = new Set()
+  /** By group, who has been asked in which state. @type {Map<string, Set<string>>} */
+  #asked = new Map()
 
   /** @param {import('../parts.js').MessengerParts<typeof GroupSync.uses>} parts */
   constructor(parts) {
@@ -261,6 +262,12 @@ export class GroupSync {
     return this.ask(id, ...(charters.isAdmin(id) ? membersOf(rosters.get(id)) : witness ? [witness] : []))
   }
 
+  /** Retention may have deleted an earlier question or its answer. @param {string} id @param {string[]} others */
+  askAgain(id, ...others) {
+    this.#asked.delete(id)
+    this.ask(id, ...others)
+  }
+
   /** Asks those in charge, and these people, once for each state of the group. Returns whether it has. @param {string} id @param {string[]} others */
   ask(id, ...others) {
     const { rosters, charters, sender } = this.#parts
@@ -273,9 +280,11 @@ export class GroupSync {
       renamed: charters.rowOf(id).renamed
     }
     const occasion = JSON.stringify([note, roster && changesOf(roster)])
-    const unasked = unique([...this.#inCharge(id), ...others]).filter((who) => !this.#asked.has(who + occasion))
+    const asked = this.#asked.get(id) ?? new Set()
+    this.#asked.set(id, asked)
+    const unasked = unique([...this.#inCharge(id), ...others]).filter((who) => !asked.has(who + occasion))
     for (const who of unasked) {
-      this.#asked.add(who + occasion)
+      asked.add(who + occasion)
       sender.note(who, note)
     }
     return unasked.length > 0

@@ -117,9 +117,13 @@ export class Groups {
       [...staying, ...add]
     )
     const change = this.#pending.remainderOf(call, { add, promote, demote, ...(!isSplit && { remove, name }) })
-    charters.next(id, change) // It throws if the group would have no admin, or too many.
+    const charter = charters.next(id, change) // It throws if the group would have no admin, or too many.
     this.#pending.noteStored(call, change)
-    const mustQueue = proposals.has(id) || (change.remove.length > 0 && this.#parts.unsends.hasPendingIn(id))
+    // Another device of this identity may be promoting somebody too, or a former admin may have signed a charter that has not arrived.
+    const mayConflict =
+      charter && ((promote.length > 0 && self.identity.devices.length > 1) || this.#parts.gaps.countFloor(id) > 0)
+    const mustQueue =
+      mayConflict || proposals.has(id) || (change.remove.length > 0 && this.#parts.unsends.hasPendingIn(id))
     await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !mustQueue
       ? this.#apply(id, change)
       : proposals.add(id, change))

@@ -1,5 +1,6 @@
 import { SignetError } from '../errors.js'
 import { mayBeUnawaited, sortable } from '../values.js'
+import { MissedCharters } from './missed-charters.js'
 import { formerMembersOf, isIn, nextCount } from './rosters.js'
 
 /**
@@ -22,6 +23,7 @@ export class Proposals {
     'backlog',
     'charters',
     'closed',
+    'create',
     'gaps',
     'groupSync',
     'lateMembers',
@@ -39,12 +41,16 @@ export class Proposals {
   #waiters = new Map()
   /** The names of those that an earlier run has left. */
   #earlier
-  /** The names of those of which a step has come back in this run. @type {Set<string>} */
-  #forwarded = new Set()
+  /** By name, the kind of the last step that has come back in this run. @type {Map<string, string>} */
+  #forwarded = new Map()
+  /** By name, whether this device had the newest charter. @type {Map<string, 'checking' | import('./missed-charters.js').Verdict>} */
+  #charterChecks = new Map()
+  #missedCharters
 
   /** @param {import('../parts.js').MessengerParts<typeof Proposals.uses>} parts */
   constructor(parts) {
     this.#parts = parts
+    this.#missedCharters = parts.create(MissedCharters)
     this.#earlier = new Set(this.#of().map(([name]) => name))
   }
 
@@ -107,11 +113,14 @@ export class Proposals {
     for (const id of new Set(this.#of().map(([, { group }]) => group))) this.advance(id)
   }
 
-  /** Takes the next step of the group's oldest proposal. @param {string} id @param {string} [only] if it has this name; its step has come back */
-  advance(id, only) {
+  /**
+   * Takes the next step of the group's oldest proposal.
+   * @param {string} id @param {{ proposal: string, what: string }} [step] one that has come back; it advances only its own proposal
+   */
+  advance(id, step) {
     const [name, proposal] = this.#of(id)[0] ?? []
-    if (!name || name !== (only ?? name) || this.#parts.closed) return
-    if (only) this.#forwarded.add(name)
+    if (!name || name !== (step?.proposal ?? name) || this.#parts.closed) return
+    if (step) this.#forwarded.set(name, step.what)
     try {
       // If the post is refused, the change is kept for when the room works again.
       if (
@@ -129,6 +138,7 @@ export class Proposals {
     }
     this.#parts.state.set({ [`proposal/${name}`]: null })
     this.#forwarded.delete(name)
+    this.#charterChecks.delete(name)
     this.advance(id)
   }
 
@@ -143,7 +153,7 @@ export class Proposals {
   /** Returns nothing if no step is left. @param {string} name @param {Proposal} proposal @returns {Promise<unknown> | undefined} */
   #postNextStep(name, proposal) {
     const { self, charters, rosters, groupSync, rooms, state, lateMembers } = this.#parts
-    const { group: id, add = [], remove = [], demote = [] } = proposal
+    const { group: id, add = [], remove = [], promote = [], demote = [] } = proposal
     const stepsDown = demote.includes(self.permalink)
     const isOnlySteppingDown = stepsDown && demote.length === 1 && Object.keys(proposal).length === 2
     if (isOnlySteppingDown && !charters.isAdmin(id)) return undefined
@@ -157,10 +167,20 @@ export class Proposals {
     const charter = charters.next(id, {
       ...proposal,
       // A concurrent charter would drop an admin who is not a member yet.
-      promote: proposal.promote?.filter((who) => rosters.isMember(id, who)),
+      promote: promote.filter((who) => rosters.isMember(id, who)),
       demote: demote.filter((who) => isOnlySteppingDown || who !== self.permalink)
     })
-    if (charter) return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
+    const check = this.#charterChecks.get(name)
+    if (check === 'checking') return Promise.resolve()
+    if (!check) return this.#checkCharter(name, proposal)
+    if (check === 'refused') {
+      const what = "This device has missed a change of the group's admins, so a change was not completed"
+      const advice = 'Repeat the change after another member of the group has been online.'
+      throw new SignetError('withheld', what, { group: id, advice })
+    }
+    // Other changes need no charter to take effect, and the successors can be updated later.
+    if (charter && check === 'newest')
+      return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
 
     const { counts } = rosters.get(id)
     const { floor = 0, unknown = [] } = this.#withFloor(name, proposal)
@@ -169,8 +189,9 @@ export class Proposals {
     const people = [...remove, ...add].filter(needsStep).slice(0, entriesPerProposal)
     // The change may only seem to hold already. The number of an empty step shows whether this device has missed posts.
     const needsCheck = add.length + remove.length > 0 && !this.#forwarded.has(name)
-    const renaming =
-      proposal.name !== undefined && proposal.name !== rosters.show(id).name && charters.renaming(id, proposal.name)
+    // The first of these steps always has the name, because this device may have missed a renaming.
+    const hasName = proposal.name === rosters.show(id).name && this.#forwarded.get(name) === 'roster'
+    const renaming = proposal.name !== undefined && !hasName && charters.renaming(id, proposal.name)
     if (people.length > 0 || renaming || needsCheck) {
       const admit = {
         add: people.filter((who) => add.includes(who)),
@@ -190,11 +211,24 @@ export class Proposals {
     if (remove.length > 0) lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
     if (add.length + remove.length > 0) rooms.admit(id, add, remove)
     // This also informs those whom a demoted admin has added in their last step, or another admin during a rename.
-    if (add.length + remove.length + demote.length > 0 || proposal.name !== undefined) groupSync.announce(id)
+    // After a promotion, it informs another device of this identity that has signed a competing charter.
+    if ([add, remove, promote, demote].flat().length > 0 || proposal.name !== undefined) groupSync.announce(id)
     if (!stepsDown) return undefined
     const last = { demote: [self.permalink], group: id }
     state.set({ [`proposal/${name}`]: last })
     return this.#postNextStep(name, last)
+  }
+
+  /** @param {string} name @param {Proposal} proposal */
+  async #checkCharter(name, { group: id, add = [], promote = [], demote = [] }) {
+    const { charters } = this.#parts
+    // Without a new charter, a former admin who is added again would be an admin again.
+    const addsFormerAdmin = add.some((who) => charters.current(id).admins.includes(who) && !charters.isAdmin(id, who))
+    const changesRoles = promote.length + demote.length > 0 || addsFormerAdmin || !charters.isAdmin(id)
+    this.#charterChecks.set(name, 'checking')
+    const verdict = await this.#missedCharters.check(id, changesRoles).finally(() => this.#charterChecks.delete(name))
+    if (this.#of(id)[0]?.[0] === name) this.#charterChecks.set(name, verdict)
+    this.advance(id)
   }
 
   /** Stores the floor once it is needed, so that the steps reach it. @param {string} name @param {Proposal} proposal @returns {Proposal} */
