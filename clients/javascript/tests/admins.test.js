@@ -63,6 +63,48 @@ for (const other of ['promote', 'add']) {
   })
 }
 
+test('no successor is promoted if the only admin leaves while their promotion is pending', async (t) => {
+  const { open, agree, id, ann, bob, cat } = await startGroup(t)
+  await open(undefined, { identity: await ann.addDevice() })
+  await Promise.all([ann.changeGroup(id, { promote: links(cat) }), ann.leaveGroup(id)])
+  await agree([bob, cat], [cat])
+})
+
+test('one of two admins adds a member again whose leave the room has not forwarded yet', async (t) => {
+  const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  // The room may handle the addition first although the leave was accepted first, so the leave is held back here.
+  const { sender } = deviceOf(cat)
+  const send = sender.send.bind(sender)
+  const held = []
+  const holding = t.mock.method(sender, 'send', (draft, ...rest) =>
+    draft.isLast || draft.type === 'Leave' ? Promise.resolve({ link: String(held.push(draft)) }) : send(draft, ...rest)
+  )
+  await cat.leaveGroup(id)
+  await ann.changeGroup(id, { add: links(cat) })
+  holding.mock.restore()
+  await Promise.all(held.map((draft) => send(draft)))
+  await until(() => viewOf(cat))
+  await agree([ann, bob, cat], [ann, bob])
+})
+
+test('a handover is refused if another admin has just removed the new admin', async (t) => {
+  const { agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.changeGroup(id, { add: links(dan), promote: links(bob, cat) })
+  await agree([ann, bob, cat, dan], [ann, bob, cat])
+  const { proposals } = deviceOf(ann).messenger
+  const holding = t.mock.method(proposals, 'advance', () => {})
+  const handover = ann.changeGroup(id, { promote: links(dan), demote: links(ann) })
+  await until(() => proposals.has(id))
+  await bob.changeGroup(id, { remove: links(dan) })
+  await until(() => viewOf(ann).members.length === 3)
+  holding.mock.restore()
+  proposals.advance(id)
+  await assert.rejects(handover, { code: 'invalid_argument' })
+  await agree([ann, bob, cat], [ann, bob, cat])
+})
+
 test('the first of two proposed charters counts, although it has arrived before its predecessor', async (t) => {
   const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
   await ann.changeGroup(id, { promote: links(bob) })

@@ -255,3 +255,49 @@ test('a successor lists a member whose addition has expired before the handover'
   const returned = await open(bob.store)
   await agree([returned, cat, dan], [returned])
 })
+
+test('a member changes the group although their promotion has expired', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, id, ann, bob, cat } = group
+  await bob.close()
+  await ann.changeGroup(id, { promote: links(bob) })
+  await expireInbox(group, bob)
+  const returned = await open(bob.store)
+  await returned.changeGroup(id, { name: 'Crew' })
+  await agree([ann, returned, cat], [ann, returned], 'Crew')
+})
+
+test('an admin promotes a member although they must refuse the last charter of an admin who has left', async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.close()
+  await ann.changeGroup(id, { add: links(dan) })
+  await expireInbox(group, bob)
+  await ann.leaveGroup(id)
+  await until(() => viewOf(cat).members.length === 3)
+  await ann.close()
+  const returned = await open(bob.store)
+  await until(() => viewOf(returned).admins.length === 1)
+  await returned.changeGroup(id, { promote: links(cat) })
+  await agree([returned, cat, dan], [returned, cat])
+})
+
+test('an admin changes roles again when nobody has sent a missed charter for a week', async (t) => {
+  const group = await startGroup(t)
+  const { open, deviceOf, agree, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  await bob.close()
+  await ann.changeGroup(id, { promote: links(cat) })
+  await expireInbox(group, bob)
+  await Promise.all([ann.close(), cat.close()])
+  const returned = await open(bob.store)
+  await returned.changeGroup(id, { add: links(dan) })
+  const { state } = deviceOf(returned)
+  const missed = state.get(`missedCharter/${id}`)
+  state.set({ [`missedCharter/${id}`]: { ...missed, since: missed.since - 8 * 86_400_000 } })
+  await returned.changeGroup(id, { promote: links(dan) })
+  await until(() => viewOf(dan)?.admins.includes(dan.permalink))
+})

@@ -11,8 +11,8 @@ const earlyProposalsMax = 8
 
 /**
  * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
- * Durable: `doubt/ID`, the number of a charter that may be outdated; `unverified/ID`, the highest number of one that was not taken;
- * and `earlyCharters/ID`, the last proposed charters that arrived before their predecessors, with their senders.
+ * Durable: `doubt/ID`, the number of a charter that may be outdated; `unverified/ID`, the highest number of a posted one that was not taken;
+ * `refusedCharter/ID`, the number of the last one that was sent directly and not taken; and `earlyCharters/ID`, the last proposed charters that arrived before their predecessors, with their senders.
  */
 export class CharterNotes {
   static uses = /** @type {const} */ ([
@@ -39,13 +39,15 @@ export class CharterNotes {
    * @param {boolean} isProven its device is current, or has provably sent it before its removal
    */
   async take(id, note, facts, isProven) {
-    const { state, charters, unprovenChanges } = this.#parts
+    const { state, charters, rosters, unprovenChanges } = this.#parts
     if (!Array.isArray(note.charters) || note.charters.length > chartersANote) return true
     if (await this.#tryToTake(id, note, facts, isProven)) return true
     if (!isProven && charters.isAdmin(id, facts.from)) unprovenChanges.noteCharters(id, facts.from, note.charters)
     const number = note.charters.at(-1)?.number
     if (facts.group && Number.isSafeInteger(number) && number > (state.get(`unverified/${id}`) ?? 0))
       state.set({ [`unverified/${id}`]: number })
+    if (!facts.group && Number.isSafeInteger(number) && rosters.find(id)?.counts[facts.from])
+      state.set({ [`refusedCharter/${id}`]: number })
     if (facts.group && note.proposal && isProven && number > charters.current(id).number + 1) {
       const early = [...(state.get(`earlyCharters/${id}`) ?? []), [note.charters.at(-1), facts.from]]
       state.set({ [`earlyCharters/${id}`]: early.slice(-earlyProposalsMax) })

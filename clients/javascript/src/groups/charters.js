@@ -170,9 +170,9 @@ export class Charters {
 
   /**
    * Signs the charter that this change needs, if it needs one. Successors keep their order, and free places are filled.
-   * @param {string} id @param {Change} change
+   * @param {string} id @param {Change} change @param {boolean} [isNeeded] even if no role changes
    */
-  next(id, { add = [], remove = [], promote = [], demote = [] }) {
+  next(id, { add = [], remove = [], promote = [], demote = [] }, isNeeded) {
     const { rosters, self, readers } = this.#parts
     const current = this.current(id)
     const staying = membersOf(rosters.find(id) ?? { counts: {} }).filter((who) => !remove.includes(who))
@@ -190,6 +190,6 @@ export class Charters {
       .slice(0, successorsMax)
     const isSame =
       admins.join() === current.admins.join() && successors.every((who) => current.successors.includes(who))
-    return isSame ? undefined : signCharter(id, current, { admins, successors }, self)
+    return isSame && !isNeeded ? undefined : signCharter(id, current, { admins, successors }, self)
   }
 }

@@ -3,6 +3,7 @@ import { withConnection } from '../attachment.js'
 import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { isHexId, mayBeUnawaited, permalinkOf, unique, wrong } from '../values.js'
+import { MissedCharters, missedCharterError } from './missed-charters.js'
 import { PendingChanges } from './pending-changes.js'
 import { isGroupName, membersMax, nameBytesMax } from './roster-entries.js'
 import { isIn, membersOf, nextCount, ownerOf } from './rosters.js'
@@ -30,6 +31,7 @@ export class Groups {
     'attachment',
     'backlog',
     'charters',
+    'create',
     'gaps',
     'groupPosts',
     'groupSync',
@@ -47,10 +49,12 @@ export class Groups {
 
   #parts
   #pending = new PendingChanges()
+  #missedCharters
 
   /** @param {import('../parts.js').MessengerParts<typeof Groups.uses>} parts */
   constructor(parts) {
     this.#parts = parts
+    this.#missedCharters = parts.create(MissedCharters)
   }
 
   /** @param {string} name @param {string[]} members */
@@ -142,7 +146,7 @@ export class Groups {
 
   /** The last admin appoints the first successor whose client supports that. @param {string} id */
   async leave(id) {
-    const { rosters, charters, groupPosts, groupSync, self, readers, account, attachment } = this.#parts
+    const { rosters, charters, groupPosts, groupSync, proposals, self, readers, account, attachment } = this.#parts
     // Earlier changes come first. While offline, those that need no lookup are stored within this task.
     const earlier = this.#pending.unstored(id)
     if (earlier.length > 0) await (attachment.connection ? Promise.all(earlier) : attachment.pause(0))
@@ -151,9 +155,10 @@ export class Groups {
     const { admins, successors } = charters.active(id)
     const canSucceed = (/** @type {string} */ who) =>
       who !== self.permalink && rosters.isMember(id, who) && readers.of(who).readsCharters && !charters.isErased(who)
-    const removals = this.#parts.proposals.removals(id)
+    const removals = proposals.removals(id)
     const candidates = [...successors, ...members].filter((who) => !removals.includes(who))
-    const successor = isCurrent && admins.join() === self.permalink && candidates.find(canSucceed)
+    const needsSuccessor = isCurrent && admins.join() === self.permalink && !proposals.hasPromotion(id)
+    const successor = needsSuccessor && candidates.find(canSucceed)
     const handover = successor && this.#apply(id, { promote: [successor] })
     // Whoever has missed a change of this admin would no longer believe it after reading the leave.
     if (charters.isAdmin(id) && members.length > 1) groupSync.unawaited(groupSync.postRoster(id))
@@ -187,6 +192,9 @@ export class Groups {
   /** @param {string} id */
   async #checkAuthority(id) {
     const { charters, self, rosters, attachment, rooms } = this.#parts
+    const mayHaveMissedPromotion = attachment.connection && rosters.isMember(id) && !charters.isAdmin(id)
+    if (mayHaveMissedPromotion && (await this.#missedCharters.check(id, true)) === 'refused')
+      throw missedCharterError(id)
     const { admins, successors } = charters.current(id)
     if (admins.includes(self.permalink) || (ownerOf(id) === self.permalink && !rosters.isMember(id)))
       return void rosters.joined(id)

@@ -1,17 +1,33 @@
 // docs/protocol.md, section 17.7: a charter that does not follow the newest one would compete with it.
+import { SignetError } from '../errors.js'
 import { runQuery } from '../queries.js'
+import { dayMs } from '../values.js'
+import { chartersANote } from './charter-notes.js'
 import { membersOf } from './rosters.js'
 
 /** @typedef {'newest' | 'outdated' | 'refused'} Verdict */
 
 const answerMsMax = 10_000
+/** Everybody who has a charter may be gone for good. */
+const missingMsMax = 7 * dayMs
 
-/** Finds out from the room whether this device has missed a charter, and gets that charter from the members. */
+/** @param {string} group */
+export const missedCharterError = (group) =>
+  new SignetError('withheld', "This device has missed a change of the group's admins, so a change was not completed", {
+    group,
+    advice: 'Repeat the change after another member of the group has been online.'
+  })
+
+/**
+ * Finds out from the room whether this device has missed a charter, and gets that charter from the members.
+ * Durable: `missedCharter/ID`, the `number` of the last charter that was found missing, `since` when, and whether it `isVoid` for this device.
+ */
 export class MissedCharters {
   static uses = /** @type {const} */ ([
     'attachment',
     'backlog',
     'charters',
+    'clock',
     'closed',
     'groupSync',
     'messenger',
@@ -27,28 +43,51 @@ export class MissedCharters {
   }
 
   /**
-   * Resolves with `newest` if this device has the newest charter. Otherwise it resolves with `outdated` if the change can be made without
-   * that charter, or with `refused` if it cannot.
+   * Resolves with `newest` if this device has the newest charter that it can get. Otherwise it resolves with `outdated` if the change can be
+   * made without that charter, or with `refused` if it cannot.
    * @param {string} id @param {boolean} changesRoles @returns {Promise<Verdict>}
    */
   async check(id, changesRoles) {
-    const { attachment, backlog, charters, groupSync, messenger, rosters, state } = this.#parts
+    const { charters, clock, messenger, state } = this.#parts
     const { newest, isAdmin } = await this.#askRoom(id)
-    const needsCharter = changesRoles || !isAdmin
-    // Nobody may ever accept a charter of a removed device, or still have one of an erased admin.
-    const isMissing = () => {
-      const { number, admins } = charters.current(id)
-      return number < newest && state.get(`doubt/${id}`) !== number && !admins.some((who) => charters.isErased(who))
-    }
+    // The author of a removed device's charter may still repeat it.
+    const isMissing = () =>
+      charters.current(id).number < newest && state.get(`doubt/${id}`) !== charters.current(id).number
     if (isMissing()) await Promise.all([messenger.readInbox(), charters.refresh(charters.current(id).admins)])
-    if (isMissing()) groupSync.askAgain(id, ...membersOf(rosters.get(id)))
+    if (!isMissing()) return 'newest'
+
+    const key = `missedCharter/${id}`
+    if (state.get(key)?.number !== newest) state.set({ [key]: { number: newest, since: clock.now } })
+    const needsCharter = changesRoles || !isAdmin
+    const isRefused = () => state.get(`refusedCharter/${id}`) >= newest
+    await this.#askMembers(id, () => needsCharter && isMissing() && !isRefused())
+    if (!isMissing()) return 'newest'
+
+    const { number, admins } = charters.current(id)
+    const isLost =
+      admins.some((who) => charters.isErased(who)) || (isAdmin && clock.now - state.get(key).since > missingMsMax)
+    if (!isRefused() && !needsCharter) return 'outdated'
+    if (!isRefused() && !isLost) return 'refused'
+    state.set({ [key]: { ...state.get(key), isVoid: newest - number < chartersANote } })
+    return 'newest'
+  }
+
+  /** Whether others may have a chain that this device will not take, and that only a longer one replaces. @param {string} id */
+  mustExtendChain(id) {
+    const { charters, state } = this.#parts
+    const { isVoid = false, number = 0 } = state.get(`missedCharter/${id}`) ?? {}
+    return isVoid && charters.current(id).number <= number
+  }
+
+  /** @param {string} id @param {() => boolean} isWaiting */
+  async #askMembers(id, isWaiting) {
+    const { attachment, backlog, groupSync, rosters } = this.#parts
+    groupSync.askAgain(id, ...membersOf(rosters.get(id)))
     const until = performance.now() + answerMsMax
-    while (needsCharter && isMissing() && !this.#parts.closed && performance.now() < until) {
+    while (isWaiting() && !this.#parts.closed && performance.now() < until) {
       backlog.letInboxContinue() // The caller may be a message handler.
       await attachment.pause(20)
     }
-    if (!isMissing()) return 'newest'
-    return needsCharter ? 'refused' : 'outdated'
   }
 
   /** A room bot that is removed, or of an earlier release, knows no charter. @param {string} id */

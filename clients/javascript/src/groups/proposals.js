@@ -1,11 +1,13 @@
 import { SignetError } from '../errors.js'
-import { mayBeUnawaited, sortable } from '../values.js'
-import { MissedCharters } from './missed-charters.js'
+import { mayBeUnawaited, sortable, wrong } from '../values.js'
+import { MissedCharters, missedCharterError } from './missed-charters.js'
 import { formerMembersOf, isIn, nextCount } from './rosters.js'
 
 /**
  * `floor`: the lowest count that each added or removed person must get (gaps.js). `unknown`: those to be removed who had no count.
- * @typedef {import('./charters.js').Change & { group: string, floor?: number, unknown?: string[] }} Proposal
+ * `listed`: the counts that those to be added had as members. They must rise, because a leave of theirs may be on its way.
+ * @typedef {import('./charters.js').Change &
+ *   { group: string, floor?: number, unknown?: string[], listed?: Record<string, number> }} Proposal
  */
 
 /** A post names each person three times: inside its box, outside it, and for the room. */
@@ -72,6 +74,13 @@ export class Proposals {
   /** The members whom this device is about to remove. @param {string} id */
   removals(id) {
     return this.#of(id).flatMap(([, { remove = [] }]) => remove)
+  }
+
+  /** Whether this device is about to promote another member. @param {string} id */
+  hasPromotion(id) {
+    const { permalink } = this.#parts.self
+    const staying = (/** @type {string} */ who) => who !== permalink && !this.removals(id).includes(who)
+    return this.#of(id).some(([, { promote = [] }]) => promote.some(staying))
   }
 
   /** Resolves when the change has taken effect. @param {string} id @param {import('./charters.js').Change} change */
@@ -164,28 +173,27 @@ export class Proposals {
         { group: id }
       )
     }
-    const charter = charters.next(id, {
-      ...proposal,
+    const outsider = promote.find((who) => !rosters.isMember(id, who) && ![...add, ...remove].includes(who))
+    if (outsider) throw wrong(`${outsider} is no longer a member, and cannot be an admin`)
+    const roles = {
       // A concurrent charter would drop an admin who is not a member yet.
       promote: promote.filter((who) => rosters.isMember(id, who)),
       demote: demote.filter((who) => isOnlySteppingDown || who !== self.permalink)
-    })
+    }
+    const charter = charters.next(id, { ...proposal, ...roles }, this.#missedCharters.mustExtendChain(id))
     const check = this.#charterChecks.get(name)
     if (check === 'checking') return Promise.resolve()
     if (!check) return this.#checkCharter(name, proposal)
-    if (check === 'refused') {
-      const what = "This device has missed a change of the group's admins, so a change was not completed"
-      const advice = 'Repeat the change after another member of the group has been online.'
-      throw new SignetError('withheld', what, { group: id, advice })
-    }
+    if (check === 'refused') throw missedCharterError(id)
     // Other changes need no charter to take effect, and the successors can be updated later.
     if (charter && check === 'newest')
       return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
 
     const { counts } = rosters.get(id)
-    const { floor = 0, unknown = [] } = this.#withFloor(name, proposal)
+    const { floor = 0, unknown = [], listed = {} } = this.#withFloor(name, this.#withListed(name, proposal))
     const needsStep = (/** @type {string} */ who) =>
-      isIn(counts[who]) !== add.includes(who) || (who !== self.permalink && (counts[who] ?? 0) < floor)
+      isIn(counts[who]) !== add.includes(who) ||
+      (who !== self.permalink && ((counts[who] ?? 0) < floor || counts[who] <= listed[who]))
     const people = [...remove, ...add].filter(needsStep).slice(0, entriesPerProposal)
     // The change may only seem to hold already. The number of an empty step shows whether this device has missed posts.
     const needsCheck = add.length + remove.length > 0 && !this.#forwarded.has(name)
@@ -229,6 +237,16 @@ export class Proposals {
     const verdict = await this.#missedCharters.check(id, changesRoles).finally(() => this.#charterChecks.delete(name))
     if (this.#of(id)[0]?.[0] === name) this.#charterChecks.set(name, verdict)
     this.advance(id)
+  }
+
+  /** @param {string} name @param {Proposal} proposal @returns {Proposal} */
+  #withListed(name, proposal) {
+    const { rosters, state } = this.#parts
+    const { counts } = rosters.get(proposal.group)
+    if (proposal.listed || !proposal.add?.length) return proposal
+    const listed = Object.fromEntries(proposal.add.filter((who) => isIn(counts[who])).map((who) => [who, counts[who]]))
+    state.set({ [`proposal/${name}`]: { ...proposal, listed } })
+    return { ...proposal, listed }
   }
 
   /** Stores the floor once it is needed, so that the steps reach it. @param {string} name @param {Proposal} proposal @returns {Proposal} */
