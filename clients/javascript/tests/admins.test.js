@@ -89,6 +89,23 @@ test('one of two admins adds a member again whose leave the room has not forward
   await agree([ann, bob, cat], [ann, bob])
 })
 
+test('a returning member believes the second admin who adds them, although that admin had been removed before them', async (t) => {
+  const { open, deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { remove: links(bob) })
+  await agree([ann, cat], [ann])
+  await ann.changeGroup(id, { remove: links(cat) })
+  await until(() => !viewOf(cat))
+  await ann.changeGroup(id, { add: links(bob), promote: links(bob) })
+  await agree([ann, bob], [ann, bob])
+  await ann.close()
+  // The charters can precede the addition, for example if the app has restarted between two steps.
+  deviceOf(bob).messenger.groupSync.tellCharters(id, cat.permalink)
+  await until(() => deviceOf(cat).messenger.charters.current(id).admins.includes(bob.permalink))
+  await bob.changeGroup(id, { add: links(cat) })
+  await until(() => viewOf(cat)?.members.length === 3)
+  await agree([await open(ann.store), bob, cat], [ann, bob])
+})
+
 test('a handover is refused if another admin has just removed the new admin', async (t) => {
   const { agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
   await ann.changeGroup(id, { add: links(dan), promote: links(bob, cat) })

@@ -2,6 +2,7 @@
 import { unbase64 } from '../crypto.js'
 import { attempt, dayMs, isGroupId, isHexId, unique } from '../values.js'
 import { CharterNotes } from './charter-notes.js'
+import { MissedCharters } from './missed-charters.js'
 import { entryBytes, isGroupName, packed, unpacked } from './roster-entries.js'
 import { changesOf, formerMembersOf, isIn, membersOf, ownerOf } from './rosters.js'
 
@@ -36,11 +37,13 @@ export class GroupNotes {
 
   #parts
   #charterNotes
+  #missedCharters
 
   /** @param {import('../parts.js').MessengerParts<typeof GroupNotes.uses>} parts */
   constructor(parts) {
     this.#parts = parts
     this.#charterNotes = parts.create(CharterNotes)
+    this.#missedCharters = parts.create(MissedCharters)
   }
 
   /**
@@ -100,8 +103,10 @@ export class GroupNotes {
   /** @param {string} id @param {any} note @param {Facts} facts @param {boolean} isProven */
   async #takeCharters(id, note, facts, isProven) {
     const { charters, groupSync, rosters, self } = this.#parts
-    const known = [...charters.current(id).admins, facts.from, self.permalink]
+    const { admins, number } = charters.current(id)
+    const known = [...admins, facts.from, self.permalink]
     if (!(await this.#charterNotes.take(id, note, facts, isProven))) return void groupSync.ask(id, facts.from)
+    if (!facts.group) this.#missedCharters.noteAnswer(id, number)
     // This device has missed the promotion of an admin, so it may also have missed their changes, which the sender need not know.
     const hasMissedAdmin = !facts.group && charters.current(id).admins.some((who) => !known.includes(who))
     if (hasMissedAdmin && rosters.find(id)) groupSync.ask(id)

@@ -72,6 +72,16 @@ export class MissedCharters {
     return 'newest'
   }
 
+  /**
+   * Passes a missed charter on, because the people whom this admin has added without it lack it too.
+   * @param {string} id @param {number} before the number of the newest charter before a member's answer
+   */
+  noteAnswer(id, before) {
+    const { charters, groupSync, rosters, state } = this.#parts
+    const wasMissed = before < state.get(`missedCharter/${id}`)?.number && before < charters.current(id).number
+    if (wasMissed && charters.isAdmin(id) && rosters.isMember(id)) groupSync.announce(id)
+  }
+
   /** Whether others may have a chain that this device will not take, and that only a longer one replaces. @param {string} id */
   mustExtendChain(id) {
     const { charters, state } = this.#parts

@@ -194,7 +194,9 @@ export class Proposals {
     const needsStep = (/** @type {string} */ who) =>
       isIn(counts[who]) !== add.includes(who) ||
       (who !== self.permalink && ((counts[who] ?? 0) < floor || counts[who] <= listed[who]))
-    const people = [...remove, ...add].filter(needsStep).slice(0, entriesPerProposal)
+    // A returning member may have to learn first that the author has returned too.
+    const author = counts[self.permalink] > 1 && add.length > 0 ? [self.permalink] : []
+    const people = [...remove, ...add].filter(needsStep).slice(0, entriesPerProposal - author.length)
     // The change may only seem to hold already. The number of an empty step shows whether this device has missed posts.
     const needsCheck = add.length + remove.length > 0 && !this.#forwarded.has(name)
     // The first of these steps always has the name, because this device may have missed a renaming.
@@ -207,7 +209,10 @@ export class Proposals {
       }
       return groupSync.postEntries(
         id,
-        people.map((who) => [who, nextCount(add.includes(who), counts[who], floor)]),
+        [...author, ...people].map((who) => [
+          who,
+          people.includes(who) ? nextCount(add.includes(who), counts[who], floor) : counts[who]
+        ]),
         { ...renaming, proposal: name, under: charters.current(id).number },
         admit
       )
