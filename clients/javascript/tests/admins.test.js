@@ -98,8 +98,10 @@ test('a returning member believes the second admin who adds them, although that 
   await ann.changeGroup(id, { add: links(bob), promote: links(bob) })
   await agree([ann, bob], [ann, bob])
   await ann.close()
-  // The charters can precede the addition, for example if the app has restarted between two steps.
-  deviceOf(bob).messenger.groupSync.tellCharters(id, cat.permalink)
+  // After a restart, an app repeats a step that the room has carried out, so the charters and that step reach the new member.
+  const { groupSync, rooms } = deviceOf(bob).messenger
+  rooms.admit(id, links(cat), [])
+  groupSync.tellCharters(id, cat.permalink)
   await until(() => deviceOf(cat).messenger.charters.current(id).admins.includes(bob.permalink))
   await bob.changeGroup(id, { add: links(cat) })
   await until(() => viewOf(cat)?.members.length === 3)
