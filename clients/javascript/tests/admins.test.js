@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { signCharter } from '../src/groups/charter.js'
+import { isLaterChain, signCharter } from '../src/groups/charter.js'
 import { packed } from '../src/groups/roster-entries.js'
 import { links, startGroup } from './admins-support.js'
 import { changeAnswers, has, rowsOf, texts } from './messengers.js'
@@ -62,6 +62,16 @@ for (const other of ['promote', 'add']) {
     await until(async () => (await bob.query(bot, 'charter', { actor: `room/${id}` })).endsWith(' admin'))
   })
 }
+
+test('a promotion wins over a competing charter that changes only the successors, whatever their signatures', () => {
+  const charter = (admins, signature) => ({ admins, by: 'ann', signature })
+  for (const earlier of [[], [charter(['ann'], 'm')]]) {
+    const promotion = [...earlier, charter(['ann', 'bob'], 'a')]
+    const successorsOnly = [...earlier, charter(['ann'], 'z')]
+    assert.ok(isLaterChain(promotion, successorsOnly))
+    assert.ok(!isLaterChain(successorsOnly, promotion))
+  }
+})
 
 test('no successor is promoted if the only admin leaves while their promotion is pending', async (t) => {
   const { open, agree, id, ann, bob, cat } = await startGroup(t)

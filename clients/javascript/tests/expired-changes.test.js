@@ -83,17 +83,24 @@ test('a member who was added again stays in the group after an admin who has lef
 })
 
 /** Ann and Bob are admins. Bob misses Ann's changes, and returns when she is offline. */
-async function missChangesAsAdmin(t, changesOf) {
+async function missChangesAsAdmin(t, changesOf, { isAlone = false } = {}) {
   const group = await startGroup(t)
   const { open, agree, id, ann, bob, cat } = group
   await ann.changeGroup(id, { promote: links(bob) })
   await agree([ann, bob, cat], [ann, bob])
   await bob.close()
   for (const change of changesOf(group)) await ann.changeGroup(id, change)
+  if (isAlone) {
+    await until(() => group.viewOf(cat).admins.join() === group.viewOf(ann).admins.join())
+    await cat.close()
+  }
   await expireInbox(group, bob)
   await ann.close()
   return { ...group, bob: await open(bob.store) }
 }
+
+/** The same, but Cat is offline too, so nobody can answer Bob. */
+const missChangesAlone = (t, changesOf) => missChangesAsAdmin(t, changesOf, { isAlone: true })
 
 const removeAndAdd = (me) => [{ remove: links(me) }, { add: links(me) }]
 
@@ -209,37 +216,19 @@ test('a demotion takes effect although the admin has missed the promotion', asyn
 })
 
 test('an admin who cannot get a missed charter changes members but no roles, and undoes no promotion', async (t) => {
-  const group = await startGroup(t)
-  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
-  await ann.changeGroup(id, { promote: links(bob) })
-  await agree([ann, bob, cat], [ann, bob])
-  await bob.close()
-  await ann.changeGroup(id, { promote: links(cat) })
-  await until(() => viewOf(cat).admins.length === 3)
-  await expireInbox(group, bob)
-  await Promise.all([ann.close(), cat.close()])
-  const returned = await open(bob.store)
-  await assert.rejects(returned.changeGroup(id, { demote: links(cat) }), { code: 'withheld', group: id })
-  await returned.changeGroup(id, { add: links(dan) })
+  const { open, agree, id, ann, bob, cat, dan } = await missChangesAlone(t, ({ cat }) => [{ promote: links(cat) }])
+  await assert.rejects(bob.changeGroup(id, { demote: links(cat) }), { code: 'withheld', group: id })
+  await bob.changeGroup(id, { add: links(dan) })
   const others = await Promise.all([open(ann.store), open(cat.store)])
-  await agree([...others, returned, dan], [ann, bob, cat])
-  await returned.changeGroup(id, { demote: links(cat) })
-  await agree([...others, returned, dan], [ann, bob])
+  await agree([...others, bob, dan], [ann, bob, cat])
+  await bob.changeGroup(id, { demote: links(cat) })
+  await agree([...others, bob, dan], [ann, bob])
 })
 
 test('a removal is refused if the admin has missed their own demotion', async (t) => {
-  const group = await startGroup(t)
-  const { open, agree, viewOf, id, ann, bob, cat } = group
-  await ann.changeGroup(id, { promote: links(bob) })
-  await agree([ann, bob, cat], [ann, bob])
-  await bob.close()
-  await ann.changeGroup(id, { demote: links(bob) })
-  await until(() => viewOf(cat).admins.length === 1)
-  await expireInbox(group, bob)
-  await Promise.all([ann.close(), cat.close()])
-  const returned = await open(bob.store)
-  await assert.rejects(returned.changeGroup(id, { remove: links(cat) }), { code: 'withheld', group: id })
-  await agree([await open(ann.store), returned, await open(cat.store)], [ann])
+  const { open, agree, id, ann, bob, cat } = await missChangesAlone(t, ({ bob }) => [{ demote: links(bob) }])
+  await assert.rejects(bob.changeGroup(id, { remove: links(cat) }), { code: 'withheld', group: id })
+  await agree([await open(ann.store), bob, await open(cat.store)], [ann])
 })
 
 test('a successor lists a member whose addition has expired before the handover', async (t) => {
@@ -285,19 +274,16 @@ test('an admin promotes a member although they must refuse the last charter of a
 })
 
 test('an admin changes roles again when nobody has sent a missed charter for a week', async (t) => {
-  const group = await startGroup(t)
-  const { open, deviceOf, agree, viewOf, id, ann, bob, cat, dan } = group
-  await ann.changeGroup(id, { promote: links(bob) })
-  await agree([ann, bob, cat], [ann, bob])
-  await bob.close()
-  await ann.changeGroup(id, { promote: links(cat) })
-  await expireInbox(group, bob)
-  await Promise.all([ann.close(), cat.close()])
-  const returned = await open(bob.store)
-  await returned.changeGroup(id, { add: links(dan) })
-  const { state } = deviceOf(returned)
+  const { open, deviceOf, agree, id, ann, bob, cat, dan } = await missChangesAlone(t, ({ cat }) => [
+    { promote: links(cat) }
+  ])
+  await bob.changeGroup(id, { add: links(dan) })
+  const { state } = deviceOf(bob)
   const missed = state.get(`missedCharter/${id}`)
   state.set({ [`missedCharter/${id}`]: { ...missed, since: missed.since - 8 * 86_400_000 } })
-  await returned.changeGroup(id, { promote: links(dan) })
-  await until(() => viewOf(dan)?.admins.includes(dan.permalink))
+  await bob.changeGroup(id, { promote: links(dan) })
+  // Only a longer chain is certain to replace the one with Cat's promotion.
+  assert.ok(deviceOf(bob).messenger.charters.current(id).number > missed.number)
+  const others = await Promise.all([open(ann.store), open(cat.store)])
+  await agree([...others, bob, dan], [ann, bob, dan])
 })

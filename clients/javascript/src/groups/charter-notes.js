@@ -12,7 +12,8 @@ const earlyProposalsMax = 8
 /**
  * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
  * Durable: `doubt/ID`, the number of a charter that may be outdated; `unverified/ID`, the highest number of a posted one that was not taken;
- * `refusedCharter/ID`, the number of the last one that was sent directly and not taken; and `earlyCharters/ID`, the last proposed charters that arrived before their predecessors, with their senders.
+ * `refusedCharter/ID`, the number of the last one that was sent directly and not taken; and `earlyCharters/ID`, the last proposed charters
+ * that arrived before their predecessors, with their senders.
  */
 export class CharterNotes {
   static uses = /** @type {const} */ ([

@@ -50,7 +50,7 @@ export class MissedCharters {
   async check(id, changesRoles) {
     const { charters, clock, messenger, state } = this.#parts
     const { newest, isAdmin } = await this.#askRoom(id)
-    // The author of a removed device's charter may still repeat it.
+    // If this device has refused a removed device's charter, it may never get the room's newest one, so it does not wait.
     const isMissing = () =>
       charters.current(id).number < newest && state.get(`doubt/${id}`) !== charters.current(id).number
     if (isMissing()) await Promise.all([messenger.readInbox(), charters.refresh(charters.current(id).admins)])
