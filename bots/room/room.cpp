@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <signet/bot.hpp>
+#include <sstream>
 
 namespace {
 
@@ -101,6 +102,22 @@ bool may_admit(context& c, Admit::Reader request) {
   return owner_of(c) == c.user() || (is_vacant && has_group_name(c) && request.getCharter() > 0);
 }
 
+/// The people in the query's text who are not members, each after a space. Only a member is told.
+std::string named_outsiders(context& c) {
+  const auto members = c.table<Member>("members");
+  if (!members.find(c.user()))
+    return "";
+  std::istringstream words{std::string{c.text()}};
+  std::string outsiders;
+  for (std::string word; words >> word;) {
+    const auto who = signet::permalink::parse(word);
+    c.validate(who.has_value(), "Name a person by their permalink.");
+    if (!members.find(*who))
+      outsiders += " " + word;
+  }
+  return outsiders;
+}
+
 void admit(context& c, Admit::Reader request) {
   for (const auto who : request.getRemove()) {
     c.table<Member>("members").erase(*person_named(who));
@@ -163,9 +180,9 @@ SIGNET_BOT(room) {
   each.on_timer("send", [](context& c) { send_on(c); });
   // Clients ask before they appoint an admin, because earlier releases of this bot know none.
   each.on_query("has-admins", [](context& c) { c.reply("yes"); });
-  // Retention may have deleted the newest charter from an admin's inbox.
+  // Retention may have deleted the newest charter, or a removal, from an admin's inbox.
   each.on_query("charter", [](context& c) {
-    c.reply(std::to_string(c.state<Room>().getCharter()) + (may_admit(c, {}) ? " admin" : ""));
+    c.reply(std::to_string(c.state<Room>().getCharter()) + (may_admit(c, {}) ? " admin" + named_outsiders(c) : ""));
   });
 
   each.on<Join>([](context& c, Join::Reader) {

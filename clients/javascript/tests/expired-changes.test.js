@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { signCharter } from '../src/groups/charter.js'
 import { links, startGroup } from './admins-support.js'
 import { has, texts } from './messengers.js'
 import { until } from './support.js'
@@ -286,4 +287,52 @@ test('an admin changes roles again when nobody has sent a missed charter for a w
   assert.ok(deviceOf(bob).messenger.charters.current(id).number > missed.number)
   const others = await Promise.all([open(ann.store), open(cat.store)])
   await agree([...others, bob, dan], [ann, bob, dan])
+})
+
+test("a promotion is refused, and demotes nobody, if the admin has missed the member's removal", async (t) => {
+  const group = await startGroup(t)
+  const { open, agree, viewOf, id, ann, bob, cat, dan } = group
+  await ann.changeGroup(id, { add: links(dan), promote: links(bob) })
+  await agree([ann, bob, cat, dan], [ann, bob])
+  await bob.close()
+  await ann.changeGroup(id, { remove: links(cat) })
+  await until(() => !viewOf(cat))
+  await expireInbox(group, bob)
+  await ann.close()
+  const returned = await open(bob.store)
+  await assert.rejects(returned.changeGroup(id, { promote: links(cat), demote: links(ann) }), {
+    code: 'invalid_argument',
+    message: /no longer a member/
+  })
+  assert.deepEqual(viewOf(returned).admins, links(ann, bob))
+  await returned.changeGroup(id, { add: links(cat), promote: links(cat) })
+  await agree([await open(ann.store), returned, cat, dan], [ann, bob, cat])
+})
+
+test('an admin keeps waiting for a missed charter although a member has sent a forged one', async (t) => {
+  const { open, deviceOf, agree, id, ann, bob, cat, dan } = await missChangesAlone(t, ({ cat }) => [
+    { promote: links(cat) }
+  ])
+  await bob.changeGroup(id, { add: links(dan) })
+  await until(() => dan.groups.length > 0)
+  const { sender, self } = deviceOf(dan)
+  const known = deviceOf(bob).messenger.charters.current(id)
+  const roles = { admins: links(dan), successors: [] }
+  const forged = signCharter(id, known, roles, { permalink: ann.permalink, pair: self.pair })
+  await sender.note(bob.permalink, { what: 'charter', group: id, charters: [forged, { number: 1000 }] })
+  await dan.send(bob.permalink, 'follows the forgery')
+  await has(bob, 'follows the forgery')
+  await assert.rejects(bob.changeGroup(id, { promote: links(dan) }), { code: 'withheld', group: id })
+  await agree([await open(ann.store), bob, await open(cat.store), dan], [ann, bob, cat])
+})
+
+test('the room tells only an admin who is not a member', async (t) => {
+  const { deviceOf, id, ann, bob, dan } = await startGroup(t)
+  const { bot } = deviceOf(ann).messenger.rosters.get(id)
+  const ask = (me) => me.query(bot, 'charter', { actor: `room/${id}`, text: links(bob, dan).join(' ') })
+  const replies = await Promise.all([ann, bob, dan].map(ask))
+  assert.deepEqual(
+    replies.map((reply) => reply.split(' ').slice(1)),
+    [['admin', dan.permalink], [], []]
+  )
 })

@@ -12,7 +12,7 @@ const earlyProposalsMax = 8
 /**
  * Verifies the charters in a note, and decides whether they replace the known ones (docs/protocol.md, 17.7).
  * Durable: `doubt/ID`, the number of a charter that may be outdated; `unverified/ID`, the highest number of a posted one that was not taken;
- * `refusedCharter/ID`, the number of the last one that was sent directly and not taken; and `earlyCharters/ID`, the last proposed charters
+ * `refusedCharter/ID`, the number of the last authentic one that was sent directly and not taken; and `earlyCharters/ID`, the last proposed charters
  * that arrived before their predecessors, with their senders.
  */
 export class CharterNotes {
@@ -47,13 +47,26 @@ export class CharterNotes {
     const number = note.charters.at(-1)?.number
     if (facts.group && Number.isSafeInteger(number) && number > (state.get(`unverified/${id}`) ?? 0))
       state.set({ [`unverified/${id}`]: number })
-    if (!facts.group && Number.isSafeInteger(number) && rosters.find(id)?.counts[facts.from])
+    const isFromMember = !facts.group && rosters.find(id)?.counts[facts.from]
+    if (isFromMember && Number.isSafeInteger(number) && (await this.#isSignedByAdmin(id, note)))
       state.set({ [`refusedCharter/${id}`]: number })
     if (facts.group && note.proposal && isProven && number > charters.current(id).number + 1) {
       const early = [...(state.get(`earlyCharters/${id}`) ?? []), [note.charters.at(-1), facts.from]]
       state.set({ [`earlyCharters/${id}`]: early.slice(-earlyProposalsMax) })
     }
     return false
+  }
+
+  /**
+   * Whether an admin has signed the charter in this note that follows the known one. Anybody could send another charter with a high number.
+   * @param {string} id @param {any} note
+   */
+  async #isSignedByAdmin(id, note) {
+    const known = this.#parts.charters.current(id)
+    const claim = note.charters.find((/** @type {any} */ each) => each?.number === known.number + 1)
+    const charter = readCharter(id, known, claim)
+    if (!charter || !known.admins.includes(charter.by)) return false
+    return Boolean(await this.#proveDevice(charter, note.signers?.[charter.by]))
   }
 
   /** Of two proposals with one number, the first that the room has forwarded counts, even if it could not be verified then. @param {string} id */

@@ -19,7 +19,7 @@ export const missedCharterError = (group) =>
   })
 
 /**
- * Finds out from the room whether this device has missed a charter, and gets that charter from the members.
+ * Finds out from the room whether this device has missed a change that affects a new charter, and gets a missed charter from the members.
  * Durable: `missedCharter/ID`, the `number` of the last charter that was found missing, `since` when, and whether it `isVoid` for this device.
  */
 export class MissedCharters {
@@ -73,6 +73,22 @@ export class MissedCharters {
   }
 
   /**
+   * Resolves with one of these people whom the room does not list, because this device may have missed their removal.
+   * The query is repeated, since an addition or a repair of the room may be on its way.
+   * @param {string} id @param {string[]} people @returns {Promise<string | undefined>}
+   */
+  async findOutsider(id, people) {
+    const { attachment, backlog, rosters } = this.#parts
+    if (people.length === 0) return undefined
+    for (const until = performance.now() + answerMsMax; ; ) {
+      const [outsider] = (await this.#askRoom(id, people)).outsiders
+      if (!outsider || !rosters.isMember(id, outsider) || performance.now() > until) return outsider
+      backlog.letInboxContinue() // The caller may be a message handler.
+      await attachment.pause(250)
+    }
+  }
+
+  /**
    * Passes a missed charter on, because the people whom this admin has added without it lack it too.
    * @param {string} id @param {number} before the number of the newest charter before a member's answer
    */
@@ -100,15 +116,16 @@ export class MissedCharters {
     }
   }
 
-  /** A room bot that is removed, or of an earlier release, knows no charter. @param {string} id */
-  async #askRoom(id) {
+  /** A room bot that is removed, or of an earlier release, knows no charter. @param {string} id @param {string[]} people */
+  async #askRoom(id, people = []) {
     const { attachment, rosters } = this.#parts
     try {
-      const reply = await runQuery(attachment, rosters.get(id).bot, 'charter', { actor: `room/${id}` })
-      const [number, role] = reply.split(' ')
-      return { newest: Number(number), isAdmin: role === 'admin' }
+      const options = { actor: `room/${id}`, text: people.join(' ') }
+      const reply = await runQuery(attachment, rosters.get(id).bot, 'charter', options)
+      const [number, role, ...outsiders] = reply.split(' ')
+      return { newest: Number(number), isAdmin: role === 'admin', outsiders }
     } catch (/** @type {any} */ error) {
-      if (['not_found', 'wrong_format'].includes(error.code)) return { newest: 0, isAdmin: false }
+      if (['not_found', 'wrong_format'].includes(error.code)) return { newest: 0, isAdmin: false, outsiders: [] }
       throw error
     }
   }

@@ -1,5 +1,5 @@
 import { SignetError } from '../errors.js'
-import { mayBeUnawaited, sortable, wrong } from '../values.js'
+import { mayBeUnawaited, sortable } from '../values.js'
 import { MissedCharters, missedCharterError } from './missed-charters.js'
 import { formerMembersOf, isIn, nextCount } from './rosters.js'
 
@@ -9,6 +9,12 @@ import { formerMembersOf, isIn, nextCount } from './rosters.js'
  * @typedef {import('./charters.js').Change &
  *   { group: string, floor?: number, unknown?: string[], listed?: Record<string, number> }} Proposal
  */
+
+/** @param {string} who */
+const outsiderError = (who) =>
+  new SignetError('invalid_argument', `${who} is no longer a member, and cannot be an admin`, {
+    advice: 'To add that person again, name them in both add and promote.'
+  })
 
 /** A post names each person three times: inside its box, outside it, and for the room. */
 const entriesPerProposal = 40
@@ -45,7 +51,10 @@ export class Proposals {
   #earlier
   /** By name, the kind of the last step that has come back in this run. @type {Map<string, string>} */
   #forwarded = new Map()
-  /** By name, whether this device had the newest charter. @type {Map<string, 'checking' | import('./missed-charters.js').Verdict>} */
+  /**
+   * By name, whether this device had the newest charter, or why the change is refused.
+   * @type {Map<string, 'checking' | 'newest' | 'outdated' | SignetError>}
+   */
   #charterChecks = new Map()
   #missedCharters
 
@@ -161,7 +170,7 @@ export class Proposals {
 
   /** Returns nothing if no step is left. @param {string} name @param {Proposal} proposal @returns {Promise<unknown> | undefined} */
   #postNextStep(name, proposal) {
-    const { self, charters, rosters, groupSync, rooms, state, lateMembers } = this.#parts
+    const { self, charters, rosters, groupSync, rooms, state } = this.#parts
     const { group: id, add = [], remove = [], promote = [], demote = [] } = proposal
     const stepsDown = demote.includes(self.permalink)
     const isOnlySteppingDown = stepsDown && demote.length === 1 && Object.keys(proposal).length === 2
@@ -174,7 +183,7 @@ export class Proposals {
       )
     }
     const outsider = promote.find((who) => !rosters.isMember(id, who) && ![...add, ...remove].includes(who))
-    if (outsider) throw wrong(`${outsider} is no longer a member, and cannot be an admin`)
+    if (outsider) throw outsiderError(outsider)
     const roles = {
       // A concurrent charter would drop an admin who is not a member yet.
       promote: promote.filter((who) => rosters.isMember(id, who)),
@@ -184,13 +193,26 @@ export class Proposals {
     const check = this.#charterChecks.get(name)
     if (check === 'checking') return Promise.resolve()
     if (!check) return this.#checkCharter(name, proposal)
-    if (check === 'refused') throw missedCharterError(id)
+    if (check instanceof SignetError) throw check
     // Other changes need no charter to take effect, and the successors can be updated later.
     if (charter && check === 'newest')
       return groupSync.postCharters(id, [charter], { proposal: name }, rooms.managersOf(id, charter))
 
+    const bounded = this.#withFloor(name, this.#withListed(name, proposal))
+    const posted = this.#postRosterStep(name, bounded)
+    if (posted) return posted
+    this.#announce(bounded)
+    if (!stepsDown) return undefined
+    const last = { demote: [self.permalink], group: id }
+    state.set({ [`proposal/${name}`]: last })
+    return this.#postNextStep(name, last)
+  }
+
+  /** Returns nothing if the members and the name are as proposed. @param {string} name @param {Proposal} proposal */
+  #postRosterStep(name, proposal) {
+    const { self, charters, rosters, groupSync } = this.#parts
+    const { group: id, add = [], remove = [], floor = 0, listed = {} } = proposal
     const { counts } = rosters.get(id)
-    const { floor = 0, unknown = [], listed = {} } = this.#withFloor(name, this.#withListed(name, proposal))
     const needsStep = (/** @type {string} */ who) =>
       isIn(counts[who]) !== add.includes(who) ||
       (who !== self.permalink && ((counts[who] ?? 0) < floor || counts[who] <= listed[who]))
@@ -202,22 +224,27 @@ export class Proposals {
     // The first of these steps always has the name, because this device may have missed a renaming.
     const hasName = proposal.name === rosters.show(id).name && this.#forwarded.get(name) === 'roster'
     const renaming = proposal.name !== undefined && !hasName && charters.renaming(id, proposal.name)
-    if (people.length > 0 || renaming || needsCheck) {
-      const admit = {
-        add: people.filter((who) => add.includes(who)),
-        remove: people.filter((who) => remove.includes(who))
-      }
-      return groupSync.postEntries(
-        id,
-        [...author, ...people].map((who) => [
-          who,
-          people.includes(who) ? nextCount(add.includes(who), counts[who], floor) : counts[who]
-        ]),
-        { ...renaming, proposal: name, under: charters.current(id).number },
-        admit
-      )
+    if (people.length === 0 && !renaming && !needsCheck) return undefined
+    const admit = {
+      add: people.filter((who) => add.includes(who)),
+      remove: people.filter((who) => remove.includes(who))
     }
+    return groupSync.postEntries(
+      id,
+      [...author, ...people].map((who) => [
+        who,
+        people.includes(who) ? nextCount(add.includes(who), counts[who], floor) : counts[who]
+      ]),
+      { ...renaming, proposal: name, under: charters.current(id).number },
+      admit
+    )
+  }
 
+  /** Tells the room and the people concerned of a change that has taken effect. @param {Proposal} proposal */
+  #announce(proposal) {
+    const { rosters, groupSync, rooms, lateMembers } = this.#parts
+    const { group: id, add = [], remove = [], promote = [], demote = [], unknown = [] } = proposal
+    const { counts } = rosters.get(id)
     for (const who of add) groupSync.tellCharters(id, who)
     for (const who of remove) if (counts[who] && !unknown.includes(who)) groupSync.tellRoster(id, who)
     // An earlier room bot ignores what a post admits.
@@ -226,22 +253,27 @@ export class Proposals {
     // This also informs those whom a demoted admin has added in their last step, or another admin during a rename.
     // After a promotion, it informs another device of this identity that has signed a competing charter.
     if ([add, remove, promote, demote].flat().length > 0 || proposal.name !== undefined) groupSync.announce(id)
-    if (!stepsDown) return undefined
-    const last = { demote: [self.permalink], group: id }
-    state.set({ [`proposal/${name}`]: last })
-    return this.#postNextStep(name, last)
   }
 
   /** @param {string} name @param {Proposal} proposal */
-  async #checkCharter(name, { group: id, add = [], promote = [], demote = [] }) {
+  async #checkCharter(name, proposal) {
+    this.#charterChecks.set(name, 'checking')
+    const verdict = await this.#verdictOn(proposal).finally(() => this.#charterChecks.delete(name))
+    if (this.#of(proposal.group)[0]?.[0] === name) this.#charterChecks.set(name, verdict)
+    this.advance(proposal.group)
+  }
+
+  /** @param {Proposal} proposal */
+  async #verdictOn({ group: id, add = [], remove = [], promote = [], demote = [] }) {
     const { charters } = this.#parts
     // Without a new charter, a former admin who is added again would be an admin again.
     const addsFormerAdmin = add.some((who) => charters.current(id).admins.includes(who) && !charters.isAdmin(id, who))
     const changesRoles = promote.length + demote.length > 0 || addsFormerAdmin || !charters.isAdmin(id)
-    this.#charterChecks.set(name, 'checking')
-    const verdict = await this.#missedCharters.check(id, changesRoles).finally(() => this.#charterChecks.delete(name))
-    if (this.#of(id)[0]?.[0] === name) this.#charterChecks.set(name, verdict)
-    this.advance(id)
+    const verdict = await this.#missedCharters.check(id, changesRoles)
+    if (verdict === 'refused') return missedCharterError(id)
+    const promoted = promote.filter((who) => ![...add, ...remove, ...demote].includes(who))
+    const outsider = await this.#missedCharters.findOutsider(id, promoted)
+    return outsider ? outsiderError(outsider) : verdict
   }
 
   /** @param {string} name @param {Proposal} proposal @returns {Proposal} */
