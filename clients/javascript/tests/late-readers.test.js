@@ -223,9 +223,10 @@ test('a successor gets the last addition of an admin who has left and removed th
 })
 
 /** Cat was removed while offline, and cannot verify that Dan had been added. Ann's only device, the tablet, is offline. */
-async function missAuthor(t) {
+async function missAuthor(t, { isRecoverable = false } = {}) {
   const { open, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
   const tablet = await open(undefined, { identity: await ann.addDevice() })
+  const recoveryKey = isRecoverable ? await cat.makeRecoveryKey({ history: true }) : undefined
   await Promise.all([until(() => viewOf(tablet)), cat.close()])
   await ann.changeGroup(id, { add: links(dan) })
   await until(() => viewOf(dan))
@@ -238,8 +239,24 @@ async function missAuthor(t) {
   await ann.close()
   await tablet.removeDevice(ann.device)
   await tablet.close()
-  return { open, deviceOf, id, cat, tablet, unsent }
+  return { open, deviceOf, id, cat, tablet, unsent, recoveryKey }
 }
+
+test("a former member's recovered device lists the posts of an unknown author, and reads those that an admin confirms", async (t) => {
+  const { open, tablet, unsent, recoveryKey } = await missAuthor(t, { isRecoverable: true })
+  const recovered = await open(undefined, { recoveryKey })
+  await recovered.catchUp()
+  assert.deepEqual(
+    recovered.missing.map(({ reason }) => reason),
+    ['not_a_member', 'not_a_member']
+  )
+  await open(tablet.store)
+  await has(recovered, 'from Dan')
+  assert.deepEqual(
+    recovered.missing.map(({ link }) => link),
+    [unsent.link]
+  )
+})
 
 test('a former member asks for a confirmation again if its request was lost', async (t) => {
   const { open, deviceOf, cat, tablet } = await missAuthor(t)

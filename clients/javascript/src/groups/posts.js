@@ -345,7 +345,7 @@ export class Posts {
     if (wasMember === 'unknown' && !isRoster) {
       groupSync.ask(id, facts.from)
       if (!wasHeld && entry.object.file.length > 0) await this.#holdFile(outside)
-      if (!isNote && isAfterJoining) missing.add(outside, 'not_a_member')
+      if (!isNote) missing.add(outside, 'not_a_member')
       return false
     }
     if (!isNote && key.changes > changesOf(rosters.get(id)) && groupSync.askForMissedChange(id, facts.from)) {
