@@ -71,3 +71,21 @@ test('a former admin cannot confirm a change that they had not sent as an admin'
   assert.deepEqual(viewOf(returned).members, links(bob, cat).sort())
   assert.equal(viewOf(returned).name, 'Team')
 })
+
+for (const isOwnRemoval of [false, true]) {
+  const how = isOwnRemoval ? 'has signed out' : 'was removed'
+  test(`an admin learns of their removal by a device that ${how}, while the other admin is offline`, async (t) => {
+    const group = await changeAndLeave(t, ({ bob }) => ({ remove: links(bob) }))
+    const { open, viewOf, remove, phone, ann, bob } = group
+    await until(() => viewOf(ann).members.length === 2)
+    // The cutoff proves the last message to Bob, so that must not be his removal.
+    await phone.send(bob.permalink, 'follows the removal')
+    // The node may close the connection of the removed key before it answers.
+    const signOut = () => phone.removeDevice(phone.device).catch(({ code }) => assert.equal(code, 'revoked_key'))
+    await (isOwnRemoval ? signOut() : remove(phone))
+    await ann.close()
+    const returned = await open(bob.store)
+    await has(returned, 'follows the removal')
+    assert.equal(viewOf(returned), undefined)
+  })
+}

@@ -84,13 +84,13 @@ export class Charters {
   }
 
   /**
-   * The signatures of the charters that a reader needs in order to learn that a device has demoted another admin, in the groups where
-   * this identity can no longer repeat them. A handover is not among them, because the successor must first take the roster from
-   * this identity (`announceAll`).
+   * The signatures of the charters that a reader needs in order to learn that a device has demoted another admin. The groups where
+   * this identity can no longer repeat them come first, since a cutoff has limited space. A handover is not among them, because the
+   * successor must first take the roster from this identity (`announceAll`).
    * @param {string} device
    */
   needingProof(device) {
-    const ids = this.#parts.rosters.ids.filter((id) => !this.isAdmin(id))
+    const ids = [...this.#parts.rosters.ids].sort((a, b) => Number(this.isAdmin(a)) - Number(this.isAdmin(b)))
     return ids.flatMap((id) => {
       const chain = [initialCharter(id), ...this.rowOf(id).chain]
       const own = chain.filter((charter) => charter.device === device)
