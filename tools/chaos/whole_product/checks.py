@@ -13,6 +13,9 @@ from .model import TOKEN, Finding
 from .people import CommandLine, json_lines
 from .environment import TIMEOUT_S, Environment
 
+# The workloads run for as long as an operation takes, so a slow machine also has a larger store to verify.
+VERIFY_TIMEOUT_S = 900
+
 
 def check_delivery(env: Environment, readers: list[str]) -> None:
     for name in readers:
@@ -125,7 +128,7 @@ def verify(env: Environment, node: Node) -> None:
 
     def once() -> None:
         node.stop()
-        done = node.signet("verify", node.data, check=False)
+        done = node.signet("verify", node.data, check=False, timeout=VERIFY_TIMEOUT_S)
         node.start()
         env.settle()
         if done.returncode != 0:
