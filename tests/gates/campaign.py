@@ -8,6 +8,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RECORDER = """#!/bin/sh
+[ "$1" != "$FUZZES_DURING" ] || { tools/campaigns fuzz && : >.git/calls; }
 echo "$*" >>.git/calls
 [ "$1" != "$KILLS" ] || kill -9 $PPID
 [ "$1" != "$FAILS" ]
@@ -51,6 +52,10 @@ class Campaign(unittest.TestCase):
         first = self.campaign(status=-9, KILLS="product")
         rest = self.campaign()
         self.assertEqual((len(first), len(rest), rest[0]), (3, 6, first[2]))
+
+    def test_campaigns_that_run_at_the_same_time_keep_all_results(self):
+        first = self.campaign("crash", "s3", status=1, FAILS="s3", FUZZES_DURING="crash")
+        self.assertEqual(self.campaign("crash", "s3", "fuzz"), [first[1]])
 
     def test_a_change_of_the_source_repeats_the_stages_that_had_passed(self):
         first = self.campaign(status=1, FAILS="crash")
