@@ -203,7 +203,7 @@ class Campaign:
             lines.append(f"{folded} records were folded; the beginning moved {moves} times")
             good = good and moves > 0
         for node in self.cluster.nodes:
-            verified = node.signet("verify", node.data, check=False, timeout=600)
+            verified = node.signet("verify", node.data, check=False)
             if verified.returncode != 0 or not verified.stdout.rstrip().endswith("verify OK"):
                 good = False
                 lines += [f"node {node.name}: verify {verified.returncode}", *verified.stdout.splitlines()[-5:],

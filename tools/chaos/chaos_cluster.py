@@ -35,7 +35,8 @@ class History:
 class Node(harness.Member):
     """A node of the cluster: keys, store, configuration and process. `folder`: where, if not below its name."""
 
-    command_timeout_s = 120
+    # Commands such as verify and restore read a whole store, which grows larger on a slow machine because the load lasts longer.
+    command_timeout_s = 600
     status_timeout_s = 1
     environment = Workspace.environment     # its home is its own directory, not that of the cluster
 

@@ -13,9 +13,6 @@ from .model import TOKEN, Finding
 from .people import CommandLine, json_lines
 from .environment import TIMEOUT_S, Environment
 
-# The workloads run for as long as an operation takes, so a slow machine also has a larger store to verify.
-VERIFY_TIMEOUT_S = 900
-
 
 def check_delivery(env: Environment, readers: list[str]) -> None:
     for name in readers:
@@ -128,7 +125,7 @@ def verify(env: Environment, node: Node) -> None:
 
     def once() -> None:
         node.stop()
-        done = node.signet("verify", node.data, check=False, timeout=VERIFY_TIMEOUT_S)
+        done = node.signet("verify", node.data, check=False)
         node.start()
         env.settle()
         if done.returncode != 0:
