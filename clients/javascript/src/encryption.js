@@ -101,19 +101,21 @@ export class Encryption {
 
   /**
    * History and old keys must not reach a device that was recovered without them. The other devices are included, because a 0.2.0
-   * client reports every note that it cannot decrypt.
+   * client reports every note that it cannot decrypt. This device is included, so that it can answer a request for the key.
    * @param {string} to @param {string} target @param {StoredKey} [sealed] @returns {Choice}
    */
   #forDevice(to, target, sealed) {
-    const { directory, readers } = this.#parts
+    const { directory, readers, self } = this.#parts
     const { lineages } = directory.known(to)
     const { able, records } = readers.of(to)
-    const keys = able.filter((device) => mayShare(lineages, device, target)).map((device) => records[device].key)
-    if (keys.length === 0)
+    const entitled = able.filter((device) => mayShare(lineages, device, target))
+    if (entitled.length === 0)
       throw new SignetError('not_private', `The device ${target} cannot read private messages; nothing was sent`, {
         to,
         reason: 'no_key'
       })
+    const isAuthor = (/** @type {string} */ device) => to === self.permalink && device === self.key
+    const keys = able.filter((device) => entitled.includes(device) || isAuthor(device)).map((each) => records[each].key)
     const audience = digestOf(keys)
     return { sealed: sealed?.audience === audience ? sealed : { ...storedKey(keyForDevices(keys)), audience } }
   }

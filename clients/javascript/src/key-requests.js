@@ -83,6 +83,11 @@ export class KeyRequests {
     sender.note(from, note, hasSpace ? headOf(bytes) : undefined)
   }
 
+  /** The messages that are kept until their keys arrive. @returns {Facts[]} */
+  get waiting() {
+    return this.#parts.state.under('locked/').map(([, { facts }]) => fromStored(facts))
+  }
+
   /** Whether this message is kept until its key arrives. @param {string} link */
   isWaiting(link) {
     return Boolean(this.#parts.state.peek(`locked/${link}`))

@@ -31,6 +31,7 @@ export class Receiver {
     'directory',
     'events',
     'groupNotes',
+    'handover',
     'heldFiles',
     'isClosing',
     'keyRequests',
@@ -137,7 +138,10 @@ export class Receiver {
     try {
       facts = this.open(entry)
     } catch (/** @type {any} */ error) {
-      if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') return
+      if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') {
+        if (this.#parts.handover?.mayBeLatePart(outside)) keyRequests.ask(outside, entry.previous)
+        return
+      }
       if (error.reason === 'not_for_this_device') keyRequests.ask(outside, entry.previous)
       if (entry.object.file.length > 0 && keyRequests.isWaiting(outside.link)) await heldFiles.holdLocked(outside)
       if (await groupNotes?.takeMembership(outside.contentType, outside, standing)) return

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { Handover } from '../src/messenger/handover.js'
 import { Prover } from '../src/prover.js'
+import { Sender } from '../src/sender.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { closeWhenProved, start } from './restores.js'
 import { until } from './support.js'
@@ -10,11 +12,12 @@ import { until } from './support.js'
 const revisionIn = async (store) => JSON.parse((await store.load()).account).revision
 
 /** Anna has two devices. The first makes a recovery key with history after a backup, and the cluster is restored from that. */
-async function restoreWithNewerKey(t) {
+async function restoreWithNewerKey(t, earlier = []) {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore()]
   const [ben, phone] = await Promise.all(stores.slice(0, 2).map((store) => open({ store, marks: false })))
   const laptop = await open({ store: stores[2], identity: await phone.addDevice(), marks: false })
+  for (const text of earlier) await ben.send(phone.permalink, text)
   await ben.send(phone.permalink, 'before the backup')
   await Promise.all([has(phone, 'before the backup'), has(laptop, 'before the backup')])
   await until(async () => (await phone.lookup(phone.permalink)).devices.includes(laptop.device))
@@ -45,6 +48,104 @@ for (const name of ['phone', 'laptop']) {
     )
   })
 }
+
+const longTexts = ['a', 'b', 'c', 'd'].map((letter) => letter.repeat(100000))
+const isStored = async (store, key) => (await rowsOf(store, key)).length > 0
+
+/** The phone repeats the history only when a recovered device has deleted the recovery key. */
+async function recoverBeforeRepeat(t, { open, recoveryKey, stores }) {
+  const { give } = Handover.prototype
+  let isRecovered = false
+  const delayed = t.mock.method(Handover.prototype, 'give', async function (...parameters) {
+    await until(() => isRecovered)
+    return give.apply(this, parameters)
+  })
+  const phone = await open({ store: stores.phone, marks: false })
+  await (await open({ marks: false })).send(phone.permalink, 'after the restore')
+  await has(phone, 'after the restore')
+  await until(() => delayed.mock.callCount() > 0)
+  const store = memoryStore()
+  const found = await open({ store, recoveryKey })
+  await until(async () => (await rowsOf(store, 'reading'))[0].every(({ isOnPaper }) => !isOnPaper))
+  isRecovered = true
+  return { open, store, found, phoneStore: stores.phone }
+}
+
+async function hasWholeHistory(found, store, earlier) {
+  await until(() => isStored(store, 'isHandedOver'))
+  assert.deepEqual([texts(found), found.missing], [[...earlier, 'before the backup', 'after the restore'], []])
+}
+
+test('a recovered device gets a history that is stored after it has deleted the recovery key', async (t) => {
+  const { found, store } = await recoverBeforeRepeat(t, await restoreWithNewerKey(t))
+  await hasWholeHistory(found, store, [])
+})
+
+test('it also gets that history from a device that was itself recovered', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const stores = { ben: memoryStore(), phone: memoryStore() }
+  const lost = await open()
+  const replace = await lost.makeRecoveryKey()
+  await lost.close()
+  const ben = await open({ store: stores.ben, marks: false })
+  const phone = await open({ store: stores.phone, recoveryKey: replace, marks: false })
+  await phone.removeDevice(lost.device)
+  await ben.send(phone.permalink, 'before the backup')
+  await has(phone, 'before the backup')
+  backUp()
+  const recoveryKey = await phone.makeRecoveryKey({ history: true, replace })
+  await until(async () => (await rowsOf(stores.phone, 'recoveryReader')).length === 1)
+  await closeWhenProved([ben, phone], Object.values(stores))
+  await restore()
+  const { found, store } = await recoverBeforeRepeat(t, { open, recoveryKey, stores })
+  await hasWholeHistory(found, store, [])
+})
+
+/** The recovered device has taken the first part of a long history, and is closed. The phone has not sent the other keys. */
+async function stopAfterFirstPart(t) {
+  const { note } = Sender.prototype
+  const unlocks = []
+  t.mock.method(Sender.prototype, 'note', function (...parameters) {
+    const send = () => note.apply(this, parameters)
+    return parameters[1].what === 'unlock' ? void unlocks.push(send) : send()
+  })
+  const { open, found, store, phoneStore } = await recoverBeforeRepeat(t, await restoreWithNewerKey(t, longTexts))
+  await until(async () => !(await isStored(phoneStore, 'repeatHandover')))
+  const [[, digests]] = await rowsOf(phoneStore, 'recoveryParts')
+  await until(async () => {
+    const locked = await rowsOf(store, 'locked/')
+    const parts = locked.filter(({ facts }) => facts.contentType === 'restricted')
+    return parts.length >= digests.length && unlocks.length === locked.length
+  })
+  while (!(await isStored(store, 'handoverProgress'))) {
+    const before = (await rowsOf(store, 'locked/')).length
+    await unlocks.shift()()
+    await until(async () => (await rowsOf(store, 'locked/')).length < before)
+  }
+  await found.close()
+  return { open, store, unlocks }
+}
+
+test('a recovered device waits across a restart for the keys of the remaining parts', async (t) => {
+  const { open, store, unlocks } = await stopAfterFirstPart(t)
+  const caughtUp = t.mock.method(Handover.prototype, 'caughtUp')
+  const again = await open({ store })
+  await until(() => caughtUp.mock.callCount() > 0)
+  for (const send of unlocks) await send()
+  await hasWholeHistory(again, store, longTexts)
+})
+
+test('a recovered device reports an incomplete history if those keys never arrive', async (t) => {
+  const { open, store } = await stopAfterFirstPart(t)
+  const expired = Object.entries(await store.load())
+    .filter(([key]) => key.startsWith('locked/'))
+    .map(([key, text]) => [key, JSON.stringify({ ...JSON.parse(text), came: 0 })])
+  await store.write(Object.fromEntries(expired))
+  const reasons = []
+  const again = await open({ store })
+  again.on('error', ({ reason }) => reasons.push(reason))
+  await until(() => reasons.includes('history'))
+})
 
 test('a recovered device gets a message that is resent after it has deleted the recovery key', async (t) => {
   const { open, backUp, restore } = await start(t)

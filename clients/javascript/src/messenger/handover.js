@@ -1,6 +1,7 @@
 // docs/protocol.md, section 17.4.
 import { base64, hash, hex, join, unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
+import { restrictedType } from '../lineage.js'
 import { fromStored } from '../message.js'
 import { attempt, dayMs, fingerprintOf, sortable, textOf, unique } from '../values.js'
 import { isExpired } from './history-order.js'
@@ -34,6 +35,7 @@ export class Handover {
     'history',
     'inbox',
     'isClosing',
+    'keyRequests',
     'messenger',
     'missing',
     'posts',
@@ -91,6 +93,17 @@ export class Handover {
   /** @param {string} link */
   isPart(link) {
     return this.links.some((each) => each.endsWith(fingerprintOf(link)))
+  }
+
+  /**
+   * After a restore, the history for a recovery key can arrive when the recovered device has already deleted the secret of that key.
+   * @param {import('../message.js').Facts} facts of a message that this device cannot decrypt
+   */
+  mayBeLatePart({ from, device, contentType }) {
+    const { self, state } = this.#parts
+    const isRecovered = self.stored.joined?.read !== undefined
+    const isFromOtherDevice = from === self.permalink && device !== self.key
+    return isRecovered && !state.get('isHandedOver') && isFromOtherDevice && contentType === restrictedType
   }
 
   /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} recoveryKey */
@@ -209,8 +222,10 @@ export class Handover {
 
   /** The inbox has been read to its end, so what has not arrived has expired or was deleted. */
   caughtUp() {
-    const { state, self } = this.#parts
-    if (!state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress')))
+    const { state, self, keyRequests } = this.#parts
+    const isUnfinished =
+      !state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress'))
+    if (isUnfinished && !keyRequests.waiting.some((facts) => this.mayBeLatePart(facts)))
       this.#finish({ isWhole: false, isProven: false })
     this.#repeatIfRequested()
   }
