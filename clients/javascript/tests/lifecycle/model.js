@@ -63,6 +63,7 @@
  * @property {number} [openDay] for a file, the day from which its readers open it
  * @property {{ permalink: string, number: number }} [version]
  * @property {number} [index] its log index, once it is known to be accepted
+ * @property {number} [refusedIndex] the log index of an earlier attempt that the room has refused
  * @property {string} [link]
  * @property {number} outcomeAt when the sender learned the outcome
  * @property {number} [interruptedAt] when the sender crashed while sending it
@@ -175,7 +176,11 @@ export class Model {
     const message = this.messages.get(tag)
     if (!message) return
     message.outcomeAt = Math.min(message.outcomeAt, this.now)
-    if (status !== 'refused') this.noteAccepted(message, { index, link })
+    if (status === 'refused') return
+    // A post that the room has refused is sent again under a new link. Its audience is that of the second attempt.
+    if (message.group && message.link && link !== message.link && index)
+      Object.assign(message, { refusedIndex: message.index, index, link })
+    this.noteAccepted(message, { index, link })
   }
 
   /** @param {Message} message @param {{ index: number, link: string }} place */

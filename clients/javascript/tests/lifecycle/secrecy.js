@@ -145,7 +145,10 @@ export class KeySearch {
     const { model } = world
     const boxes = this.#indexBoxes()
     const stores = [...model.devices.map((device) => ({ device, stored: device.app.stored })), ...world.keptStores]
-    const messages = [...model.messages.values()].filter((each) => each.index !== undefined && isByMember(model, each))
+    // A removed author does not learn of later changes, so the ciphertext of their refused post can be for former members.
+    const messages = [...model.messages.values()].filter(
+      (each) => each.index !== undefined && isByMember(model, { ...each, index: each.refusedIndex ?? each.index })
+    )
     for (const { device, stored } of stores) {
       const decrypted = this.#decryptAll(stored, boxes)
       for (const message of messages) {
