@@ -58,6 +58,29 @@ test('an admin learns of their demotion although the device that repeated it was
   await agree([await open(bob.store), cat], [cat])
 })
 
+for (const change of ['demote', 'remove']) {
+  test(`a member learns of the present admin from a former one, whom that admin has chosen to ${change}`, async (t) => {
+    const { open, agree, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+    const [eve, newcomer] = await Promise.all([open(), open()])
+    await ann.changeGroup(id, { add: links(dan) })
+    await ann.changeGroup(id, { add: links(eve) }) // She is no successor, so nobody tells her unasked.
+    const phone = await open(undefined, { identity: await ann.addDevice() })
+    await agree([phone, bob, cat, dan, eve], [ann])
+    await Promise.all([bob, cat, dan, eve].map((me) => me.close()))
+    await phone.changeGroup(id, { add: links(newcomer), promote: links(newcomer) })
+    await phone.send(id, 'the last post') // A cutoff proves only this one.
+    await Promise.all([has(ann, 'the last post'), has(newcomer, 'the last post')])
+    await newcomer.changeGroup(id, { [change]: links(ann) })
+    await until(() => !viewOf(ann)?.admins.includes(ann.permalink))
+    await Promise.all([phone.close(), newcomer.close()])
+    await ann.removeDevice(phone.device)
+    const returned = await open(eve.store)
+    await until(() => viewOf(returned).members.includes(newcomer.permalink))
+    await returned.send(id, 'welcome')
+    await has(await open(newcomer.store), 'welcome')
+  })
+}
+
 test('a former admin cannot confirm a change that they had not sent as an admin', async (t) => {
   const group = await changeAndLeave(t, () => ({ name: 'Crew' }))
   const { open, deviceOf, viewOf, leave, remove, id, phone, ann, bob, cat, dan } = group

@@ -146,6 +146,13 @@ export class Charters {
     return Boolean(charter?.admins.includes(this.#parts.self.permalink))
   }
 
+  /** Whether this identity was an admin under any charter. @param {string} id */
+  wasEverAdmin(id) {
+    return [initialCharter(id), ...this.rowOf(id).chain].some(({ admins }) =>
+      admins.includes(this.#parts.self.permalink)
+    )
+  }
+
   /** Whether this person may sign the charter after one with these roles. @param {string} id @param {string} who @param {Roles} [roles] */
   maySucceed(id, who, roles) {
     const { admins, successors } = this.active(id, roles)

@@ -133,7 +133,11 @@ export class GroupNotes {
     if (lacksCharter && (isMember || wasAdminForThem || charters.isAdmin(id))) groupSync.tellCharters(id, from)
     const isInCharge = await charters.mayAnnounceNow(id, self.permalink)
     // A client of 0.3.0 asks and believes only the creator.
-    if (!isInCharge && !(ownerOf(id) === self.permalink && note.charter === undefined)) return
+    if (!isInCharge && !(ownerOf(id) === self.permalink && note.charter === undefined)) {
+      // The member may have refused a change of this identity's removed device, which only this identity can confirm.
+      if (isMember && isOutdated && from !== self.permalink && charters.wasEverAdmin(id)) groupSync.tellRoster(id, from)
+      return
+    }
     const needsRepair = note.isRefused && isMember
     if (needsRepair && note.hasLeft) lateMembers.add(id, [from])
     if (needsRepair && isInCharge) groupSync.repair(id)
