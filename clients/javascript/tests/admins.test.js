@@ -394,6 +394,17 @@ test('a change that is made before the first connection applies to what other ad
   await agree([again, bob, cat], [ann, bob])
 })
 
+test('an admin hands over when leaving from a device that has never seen the erased other admin', async (t) => {
+  const { open, operate, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  const recoveryKey = await bob.makeRecoveryKey()
+  await Promise.all([ann.close(), bob.close()])
+  await operate('member', 'erase', ann.permalink)
+  await (await open(undefined, { recoveryKey })).leaveGroup(id)
+  await until(() => viewOf(cat).admins.join() === cat.permalink)
+})
+
 test('a successor who connects learns that the only admin was erased', async (t) => {
   const { open, operate, viewOf, ann, bob } = await startGroup(t)
   await Promise.all([ann.close(), bob.close()])

@@ -171,10 +171,13 @@ export class Groups {
    * @param {string} [id] a group whose members' devices are needed too
    */
   async #catchUp(id) {
-    const { attachment, groupPosts, messenger, self } = this.#parts
+    const { attachment, charters, groupPosts, messenger, self } = this.#parts
     const { connection } = attachment
     if (connection)
       await this.#parts.onTheSide(connection, id ? groupPosts.refresh(connection, [id]) : messenger.catchUp(connection))
+    // A new device has not seen the erasure of an admin whom it has never looked up.
+    if (id && connection?.isOver === false)
+      await this.#parts.onTheSide(connection, charters.refresh(charters.remaining(id).admins))
     return connection?.isOver === false || self.identity.devices.length === 1
   }
 
