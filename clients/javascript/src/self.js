@@ -257,6 +257,11 @@ export class Self {
     if (this.identity.versions > 1) await this.newest(connection)
   }
 
+  /** Whether this device has joined with a recovery key. */
+  get isRecovered() {
+    return this.stored.joined?.read !== undefined
+  }
+
   /** The newest version of this identity that is known. */
   get identity() {
     return this.#parts.directory.known(this.permalink)

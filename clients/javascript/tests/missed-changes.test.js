@@ -207,3 +207,30 @@ for (const change of ['addition', 'leave']) {
     await has(other, 'welcome')
   })
 }
+
+test('a member who has asked the lost device of the admin for a missed group gets it after the recovery', async (t) => {
+  const { open } = await start(t)
+  const deviceOf = watchDevices(t)
+  const [admin, other, member] = await Promise.all([open(), open(), open()])
+  const { messenger, sender } = deviceOf(member)
+  const skipped = [
+    t.mock.method(messenger.posts, 'take', async () => {}),
+    t.mock.method(messenger.groupNotes, 'takeNote', async () => {})
+  ]
+  const { id } = await admin.createGroup('Team', [member.permalink, other.permalink])
+  await admin.send(id, 'first')
+  await Promise.all([has(admin, 'first'), has(other, 'first')])
+  await member.catchUp()
+  const recoveryKey = await admin.makeRecoveryKey()
+  await admin.close()
+  for (const { mock } of skipped) mock.restore()
+  const notes = t.mock.method(sender, 'note').mock
+  await other.renewKey() // The next post has a new group key.
+  await other.send(id, 'second')
+  const questions = () =>
+    notes.calls.filter(({ arguments: [to, { what }] }) => to === admin.permalink && what === 'who')
+  await until(() => questions().length > 0 && member.missing.length > 0)
+  await Promise.all(questions().map(({ result }) => result))
+  await open({ recoveryKey })
+  await has(member, 'second')
+})

@@ -124,8 +124,8 @@ export class GroupSync {
     for (const { id } of rosters.all) {
       // A client of 0.3.0 may have read and ignored charters, on this device or on the one that has invited it.
       if (charters.versionOf(id) === 0 || readers.hasOlderMessenger(self.permalink)) this.ask(id)
-      // A member may have asked a lost device for the name.
-      if (charters.isAdmin(id) && charters.rowOf(id).renamed > 0) this.announce(id)
+      // A member may have asked a lost device for the roster or the name.
+      if (charters.isAdmin(id) && (self.isRecovered || charters.rowOf(id).renamed > 0)) this.announce(id)
     }
   }
 

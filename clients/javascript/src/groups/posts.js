@@ -123,8 +123,7 @@ export class Posts {
   /** Whether this device was recovered with a key to which earlier messages were encrypted. */
   get #isRecoveredWithHistory() {
     const { self, readers } = this.#parts
-    const { as, read } = self.stored.joined ?? {}
-    return read !== undefined && readers.of(self.permalink).able.includes(as)
+    return self.isRecovered && readers.of(self.permalink).able.includes(self.stored.joined.as)
   }
 
   /**

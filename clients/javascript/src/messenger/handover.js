@@ -101,9 +101,8 @@ export class Handover {
    */
   mayBeLatePart({ from, device, contentType }) {
     const { self, state } = this.#parts
-    const isRecovered = self.stored.joined?.read !== undefined
     const isFromOtherDevice = from === self.permalink && device !== self.key
-    return isRecovered && !state.get('isHandedOver') && isFromOtherDevice && contentType === restrictedType
+    return self.isRecovered && !state.get('isHandedOver') && isFromOtherDevice && contentType === restrictedType
   }
 
   /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} recoveryKey */
