@@ -8,7 +8,11 @@ import { has, texts } from './messengers.js'
 import { until } from './support.js'
 
 /** Lets the node delete this person's unread messages, and keep later messages. */
-async function expireInbox({ operate, ann }, { permalink }) {
+async function expireInbox({ operate, deviceOf, viewOf, ann }, { permalink }) {
+  // A change resolves before the room has forwarded the announcement that repeats it.
+  const isPosting = () =>
+    ['wish/', 'out/', 'unconfirmed/'].some((prefix) => deviceOf(ann).state.under(prefix).length > 0)
+  await until(() => !viewOf(ann) || !isPosting())
   // The room's messages do not count in `waiting_bytes`, so a later direct message shows when they are deleted.
   await ann.send(permalink, 'expires last')
   await operate('retention', 'set', '--read', '1s', '--unread', '1s', '--yes')
