@@ -81,7 +81,7 @@ test('a recovered device gets a history that is stored after it has deleted the 
   await hasWholeHistory(found, store, [])
 })
 
-test('it also gets that history from a device that was itself recovered', async (t) => {
+test('a recovered device gets a late history from a device that was itself recovered', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = { ben: memoryStore(), phone: memoryStore() }
   const lost = await open()
