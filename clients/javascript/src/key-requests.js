@@ -23,6 +23,7 @@ export class KeyRequests {
     'attachment',
     'clock',
     'directory',
+    'handover',
     'heldFiles',
     'keys',
     'missing',
@@ -78,6 +79,7 @@ export class KeyRequests {
     const hasSpace = size < lockedCharactersMax
     if (hasSpace)
       state.set({ [`locked/${link}`]: { facts: toStored(facts), previous: hex(previous), came: Date.now() } })
+    else this.#parts.handover?.noteUnreadable(facts)
     // Without the head, the author can only tell its application.
     const note = { what: 'locked', device, link, n, previous: hex(previous), time, expires }
     sender.note(from, note, hasSpace ? headOf(bytes) : undefined)
@@ -174,8 +176,11 @@ export class KeyRequests {
 
   /** The inbox has been read to its end, so no answer is waiting there. */
   dropOld() {
-    const { state, clock } = this.#parts
-    for (const [link, { facts, came }] of state.under('locked/'))
-      if (Math.min(facts.expires ?? Infinity, came + 2 * graceMs) <= clock.reached) this.drop(link)
+    const { state, clock, handover } = this.#parts
+    for (const [link, { facts, came }] of state.under('locked/')) {
+      if (Math.min(facts.expires ?? Infinity, came + 2 * graceMs) > clock.reached) continue
+      handover?.noteUnreadable(fromStored(facts))
+      this.drop(link)
+    }
   }
 }

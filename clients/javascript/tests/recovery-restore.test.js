@@ -5,6 +5,7 @@ import { memoryStore } from 'signet-client'
 import { Handover } from '../src/messenger/handover.js'
 import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
+import { State } from '../src/state.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { closeWhenProved, start } from './restores.js'
 import { until } from './support.js'
@@ -101,8 +102,8 @@ test('a recovered device gets a late history from a device that was itself recov
   await hasWholeHistory(found, store, [])
 })
 
-/** The recovered device has taken the first part of a long history, and is closed. The phone has not sent the other keys. */
-async function stopAfterFirstPart(t) {
+/** The recovered device has asked for the key of each part of a long history. Each of `unlocks` sends one answer. */
+async function delayKeys(t) {
   const { note } = Sender.prototype
   const unlocks = []
   t.mock.method(Sender.prototype, 'note', function (...parameters) {
@@ -117,6 +118,12 @@ async function stopAfterFirstPart(t) {
     const parts = locked.filter(({ facts }) => facts.contentType === 'restricted')
     return parts.length >= digests.length && unlocks.length === locked.length
   })
+  return { open, found, store, unlocks }
+}
+
+/** The recovered device has taken the first part of a long history, and is closed. The phone has not sent the other keys. */
+async function stopAfterFirstPart(t) {
+  const { open, found, store, unlocks } = await delayKeys(t)
   while (!(await isStored(store, 'handoverProgress'))) {
     const before = (await rowsOf(store, 'locked/')).length
     await unlocks.shift()()
@@ -135,8 +142,8 @@ test('a recovered device waits across a restart for the keys of the remaining pa
   await hasWholeHistory(again, store, longTexts)
 })
 
-test('a recovered device reports an incomplete history if those keys never arrive', async (t) => {
-  const { open, store } = await stopAfterFirstPart(t)
+/** Opens the store as if its key requests were too old for an answer, and waits for the error about the history. */
+async function reportsIncompleteHistory({ open, store }) {
   const expired = Object.entries(await store.load())
     .filter(([key]) => key.startsWith('locked/'))
     .map(([key, text]) => [key, JSON.stringify({ ...JSON.parse(text), came: 0 })])
@@ -145,6 +152,29 @@ test('a recovered device reports an incomplete history if those keys never arriv
   const again = await open({ store })
   again.on('error', ({ reason }) => reasons.push(reason))
   await until(() => reasons.includes('history'))
+}
+
+test('a recovered device reports an incomplete history if those keys never arrive', async (t) => {
+  await reportsIncompleteHistory(await stopAfterFirstPart(t))
+})
+
+test('a recovered device reports an incomplete history if it gets the key of no part', async (t) => {
+  const { open, found, store } = await delayKeys(t)
+  await found.close()
+  await reportsIncompleteHistory({ open, store })
+})
+
+test('a recovered device reports an incomplete history if it has no space to keep a part', async (t) => {
+  const { open, recoveryKey, stores } = await restoreWithNewerKey(t)
+  const { under } = State.prototype
+  const full = { facts: { bytes: 'A'.repeat(8 * 1024 * 1024) }, came: Date.now() }
+  t.mock.method(State.prototype, 'under', function (prefix) {
+    return prefix === 'locked/' ? [['other', full]] : under.call(this, prefix)
+  })
+  const { found, store, phoneStore } = await recoverBeforeRepeat(t, { open, recoveryKey, stores })
+  await found.close()
+  await until(async () => !(await isStored(phoneStore, 'repeatHandover')))
+  await reportsIncompleteHistory({ open, store })
 })
 
 test('a recovered device gets a message that is resent after it has deleted the recovery key', async (t) => {

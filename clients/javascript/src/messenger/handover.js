@@ -105,6 +105,22 @@ export class Handover {
     return self.isRecovered && !state.get('isHandedOver') && isFromOtherDevice && contentType === restrictedType
   }
 
+  /**
+   * If this message may be a part, the handover counts as begun, so `caughtUp` reports it as incomplete. The parts for a
+   * recovery key never expire.
+   * @param {import('../message.js').Facts} facts of a message whose key this device will not get
+   */
+  noteUnreadable(facts) {
+    const { state } = this.#parts
+    if (this.mayBeLatePart(facts) && !facts.expires) state.set({ handoverProgress: this.#progress })
+  }
+
+  /** @returns {{ next: number, isWhole: boolean, isProven: boolean }} */
+  get #progress() {
+    const { state } = this.#parts
+    return state.get('handoverProgress') ?? { next: state.under('handover/').length, isWhole: true, isProven: true }
+  }
+
   /** The key cannot decrypt the messages that precede it, so the handover must include the unread ones too. @param {string} recoveryKey */
   async giveToRecoveryKey(recoveryKey) {
     await this.#parts.messenger.readInbox()
@@ -192,7 +208,7 @@ export class Handover {
     const { state, self, posts, unsends } = this.#parts
     if (note.for !== self.stored.joined?.as || state.get('isHandedOver')) return
     const fragments = state.under('handover/')
-    const before = state.get('handoverProgress') ?? { next: fragments.length, isWhole: true, isProven: true }
+    const before = this.#progress
     if (!(note.part >= before.next)) return
     const isLast = note.part === note.parts - 1
     const progress = {
