@@ -2,7 +2,7 @@
 import { headOf, isEncryptedTo, isKeyOf, keyNamesIn, openBox, unseal } from './box.js'
 import { hex, unhex } from './crypto.js'
 import { SignetError } from './errors.js'
-import { addresseesOf } from './lineage.js'
+import { addresseesOf, descendsFromCurrentRecoveryKey } from './lineage.js'
 import { fromStored, toStored } from './message.js'
 import { graceMs } from './reading-keys.js'
 import { attempt, dayMs, isHexId } from './values.js'
@@ -106,8 +106,10 @@ export class KeyRequests {
     await readers.refresh(connection, [from])
     if (state.get(`unsent/${link}`) || state.get(`back/${link}${self.permalink}`) || unsends.isPending(link)) return
     const addressed = state.get(`addressed/${from}`) ?? {}
-    // A recovered device has deleted the secret of its recovery key, to which a resent message may be encrypted.
-    const addressees = addresseesOf(directory.known(from), device)
+    // A recovered device has deleted the secret of its recovery key, to which a resent message may be encrypted. The
+    // history for a later recovery key is not meant for it.
+    const hadRecoveryKey = descendsFromCurrentRecoveryKey(directory.versions(from), device)
+    const addressees = hadRecoveryKey ? addresseesOf(directory.known(from), device) : [device]
     // A stolen device has the keys of the last 7 days anyway, and must not get those of older messages.
     const isEntitled =
       Date.now() - time < graceMs &&

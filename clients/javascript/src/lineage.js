@@ -36,6 +36,16 @@ export function lineagesOf(versions) {
 export const addresseesOf = ({ paper, lineages }, device) => (paper && lineages[device] ? [device, paper] : [device])
 
 /**
+ * Whether this device descends from a recovery with the current recovery key, and not with an earlier one.
+ * @param {{ signers: string[], devices: string[], paper: string }[]} versions oldest first @param {string} device
+ */
+export function descendsFromCurrentRecoveryKey(versions, device) {
+  const recovered = lineagesOf(versions)[device]
+  const recovery = versions.find(({ devices }) => devices.includes(recovered))
+  return Boolean(recovery?.signers.includes(versions[versions.length - 1].paper))
+}
+
+/**
  * Whether `device` may read a note with history or old keys for `target`, another device of the same identity.
  * @param {Record<string, string>} lineages @param {string} device @param {string} target
  */

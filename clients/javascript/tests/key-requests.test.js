@@ -70,6 +70,19 @@ test('a device that announces the key of another does not get the key of a restr
   assert.deepEqual([await getsKey(laptop, sent), await getsKey(tablet, sent)], [false, true])
 })
 
+test('the key of a note for a recovery key goes to no device that was recovered with an earlier one', async (t) => {
+  const { open, deviceOf } = start(t)
+  const phone = await open()
+  const replace = await phone.makeRecoveryKey()
+  const earlier = await open({ recoveryKey: replace })
+  const recoveryKey = await phone.makeRecoveryKey({ history: true, replace })
+  const getsKey = watchRequests(t, deviceOf, phone, earlier)
+  const { sender, self } = deviceOf(phone)
+  const sent = await sender.note(phone.permalink, {}, undefined, { forDevice: self.identity.paper })
+  const later = await open({ recoveryKey })
+  assert.deepEqual([await getsKey(earlier, sent), await getsKey(later, sent)], [false, true])
+})
+
 for (const messenger of [true, false]) {
   test(`a message that is unsent while it waits for its key is not shown, with messenger ${messenger}`, async (t) => {
     const { open, deviceOf } = start(t)
