@@ -2,6 +2,7 @@
 
 #include "storage/replica/founding.hpp"
 #include "storage/backup/backup.hpp"
+#include "storage/metadata/rows.hpp"
 #include "tests/simulation/cast.hpp"
 #include "tests/simulation/chance.hpp"
 
@@ -40,6 +41,13 @@ replica_options options_of(const member_options& from) {
   return out;
 }
 
+auto open_stopped(const member_options& options) {
+  auto store = environment::open({.directory = options.directory, .read_only = true}, all_tables());
+  if (!store)
+    throw finding("a store that is not in use cannot be opened: " + render(store.error()));
+  return std::move(*store);
+}
+
 } // namespace
 
 void member::found(const member_options& options) {
@@ -70,10 +78,8 @@ bool member::grow(const member_options& options, const std::vector<std::string>&
 }
 
 std::pair<signet::term, log_index> member::end_of_log(const member_options& options) {
-  const auto store = environment::open({.directory = options.directory, .read_only = true}, all_tables());
-  if (!store)
-    throw finding("a store that is not in use cannot be opened: " + render(store.error()));
-  const auto head = event_log::find_head((*store)->read());
+  const auto store = open_stopped(options);
+  const auto head = event_log::find_head(store->read());
   return {head.term, head.index};
 }
 
@@ -85,8 +91,8 @@ std::set<std::string> member::take_backup(const member_options& options, const s
     throw finding("a backup: " + render(taken.error()));
   // The cluster begins with the last configuration in the log, whether or not that was committed.
   auto members = taken->members;
-  const auto store = environment::open({.directory = options.directory, .read_only = true}, all_tables());
-  scan<table::log>((*store)->read(), encode_key(log_key{taken->applied}), [&](const log_key&, const log_record& record) {
+  const auto store = open_stopped(options);
+  scan<table::log>(store->read(), encode_key(log_key{taken->applied}), [&](const log_key&, const log_record& record) {
     if (record.type == static_cast<std::uint8_t>(raft::entry_type::change))
       members = *raft::decode_configuration(record.payload);
     return true;
@@ -115,6 +121,16 @@ void member::restore(const member_options& options, const std::filesystem::path&
     throw finding("restoring: " + render(made.error()));
   if (auto done = work->publish(); !done)
     throw finding("restoring: " + render(done.error()));
+}
+
+stored_membership member::read_membership(const member_options& options) {
+  const auto store = open_stopped(options);
+  const auto txn = store->read();
+  const auto identity = find_identity(txn);
+  const auto newest = find_members(txn);
+  if (!identity || !newest)
+    throw finding("the store of " + name_of(options.node) + " has no server id or no configuration");
+  return {identity->self, newest->index, newest->members};
 }
 
 member::member(const member_options& options, steady_ms now, wall_ms wall)

@@ -24,6 +24,13 @@ struct member_options {
   std::function<storage::space()> measure;
 };
 
+/// The server id and the newest configuration in a store.
+struct stored_membership {
+  raft::server_id id{};
+  log_index members_index{};
+  raft::configuration members;
+};
+
 class member {
 public:
   /// All founders' stores are made with the same words.
@@ -37,6 +44,8 @@ public:
   /// Of a node that is down; the names of those who can be restored from it: none, if it has never applied anything.
   static std::set<std::string> take_backup(const member_options& options, const std::filesystem::path& file);
   static void restore(const member_options& options, const std::filesystem::path& file);
+  /// Reads the store of a node that is down and has a server id.
+  static stored_membership read_membership(const member_options& options);
   /// Throws what the disk throws.
   member(const member_options& options, steady_ms now, wall_ms wall);
 

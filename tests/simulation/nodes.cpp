@@ -125,6 +125,14 @@ void world::note(node& x, const shown& seen) {
   }
 }
 
+/// For a store that was changed while its node is down. bears_loss_of() needs the result before the node starts.
+void world::note_stored_membership(node& x) {
+  auto stored = member::read_membership(options_of(x));
+  x.id = stored.id;
+  x.members_index = stored.members_index;
+  x.members = std::move(stored.members);
+}
+
 void world::on_commit(commit_moment when) {
   auto* x = running_;
   if (x == nullptr || x->armed.empty())
@@ -392,6 +400,7 @@ bool world::move_house(micros down_for) {
       std::filesystem::create_directories(x.directory);
       member::restore(options_of(x), file);
       x.arriving = !arrived;
+      note_stored_membership(x);
     }
     at(now_ + down_for, [this, number = x.number] { start_node(number); });
   }

@@ -186,8 +186,10 @@ void world::grow() {
   }
   fell(founder, 20 * ms, "is stopped to grow");
   grown_ = member::grow(options_of(founder), voters);
-  if (grown_)
-    count(happening::grown);
+  if (!grown_)
+    return;
+  note_stored_membership(founder);
+  count(happening::grown);
 }
 
 } // namespace signet::simulation

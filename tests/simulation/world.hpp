@@ -215,6 +215,7 @@ private:
   static std::uint64_t stored_bytes(const node& x);
   void check_room(node& x);
   void put_new_disk(node& x);
+  void note_stored_membership(node& x);
   bool lose_disk(node& x, micros down_for);
   bool bears_loss_of(const node& x) const;
   bool move_house(micros down_for);
