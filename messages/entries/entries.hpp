@@ -238,7 +238,7 @@ bytes watch_granted_entry(const watch_grant& what);
 /// Levels of a log: see storage/views/level.hpp.
 inline constexpr std::uint32_t level_first = 1;
 /// The highest one that this program reads, and what it says of itself.
-inline constexpr std::uint32_t level_newest = 4;
+inline constexpr std::uint32_t level_newest = 5;
 bytes level_raised_entry(std::uint32_t level);
 bytes roster_changed_entry(const roster_change& what);
 bytes node_vouched_entry(const node_vouched& what);

@@ -11,7 +11,7 @@ namespace signet::storage {
 
 /// Written into meta/format when a data directory is made. A reader refuses a store whose min_reader is above it.
 /// A log at level n (level.hpp) makes it format n + 1.
-inline constexpr std::uint32_t format_version = 5;
+inline constexpr std::uint32_t format_version = 6;
 /// Older stores than this cannot be read: 1 had other rows for bots, and was never released.
 inline constexpr std::uint32_t format_oldest = 2;
 /// The log key starts with a group number, so that the log can be split into partitions later. One group today.
