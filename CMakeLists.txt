@@ -67,7 +67,8 @@ add_subdirectory(gateway)
 add_subdirectory(tools/cli)
 
 # The simulator and the storage tests spend their time in these libraries. The others take too long to optimise.
-if(SIGNET_QUICK_BUILD AND SIGNET_TESTS)
+# This must not depend on SIGNET_TESTS: tools/demo builds without the tests, and its program is the one that they run.
+if(SIGNET_QUICK_BUILD AND SIGNET_TEST_HOOKS)
   foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions)
     target_compile_options(${library} PRIVATE -O1)
   endforeach()

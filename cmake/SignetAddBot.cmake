@@ -6,6 +6,16 @@
 # builds with sanitizers use shared libraries, which sanitizers need.
 find_program(CAPNP_COMPILER capnp)
 find_program(CAPNPC_CXX capnpc-c++)
+
+# Cap'n Proto allows two schemas to define one name in one C++ namespace. The linker then keeps either definition for both, which corrupts
+# memory. This writes a source file that includes all the generated headers, so that the compiler reports the redefinition.
+function(signet_write_schema_check source)
+  list(TRANSFORM ARGN REPLACE "(.+)" "#include \"\\1\"\n" OUTPUT_VARIABLE includes)
+  string(JOIN "" includes ${includes})
+  file(CONFIGURE OUTPUT "${source}" CONTENT "// If this fails with a redefinition, rename the type in one of the two schemas.\n${includes}")
+  set_property(GLOBAL APPEND PROPERTY SIGNET_SCHEMA_HEADERS ${ARGN})
+endfunction()
+
 function(signet_add_bot name)
   cmake_parse_arguments(PARSE_ARGV 1 bot "MODULE" "" "SCHEMAS")
   add_library(${name}_objects OBJECT ${bot_UNPARSED_ARGUMENTS})
@@ -23,6 +33,13 @@ function(signet_add_bot name)
     target_sources(${name}_objects PRIVATE "${generated}/${schema}.c++" "${generated}/${schema}.h")
     set_source_files_properties("${generated}/${schema}.c++" PROPERTIES COMPILE_OPTIONS -w)
   endforeach()
+  if(bot_SCHEMAS)
+    list(TRANSFORM bot_SCHEMAS REPLACE "(.+)" "${generated}/\\1.h" OUTPUT_VARIABLE headers)
+    signet_write_schema_check("${generated}/unique_names.c++" ${headers})
+    target_sources(${name}_objects PRIVATE "${generated}/unique_names.c++")
+    set_source_files_properties("${generated}/unique_names.c++" PROPERTIES COMPILE_OPTIONS -w)
+    set_property(GLOBAL APPEND PROPERTY SIGNET_SCHEMA_TARGETS ${name}_objects)
+  endif()
   target_include_directories(${name}_objects PUBLIC "${generated}")
 
   add_executable(${name})

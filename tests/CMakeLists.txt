@@ -152,3 +152,11 @@ if(NOT SIGNET_SANITIZE)
   signet_add_test(NAME lint COMMAND ${PROJECT_SOURCE_DIR}/tools/lint ${PROJECT_BINARY_DIR} --without-tidy)
   set_tests_properties(lint PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77 LABELS system COST 1000 TIMEOUT 3000)
 endif()
+
+# Test programs link the schemas of several targets, so generated names must be unique in the whole project.
+get_property(schema_headers GLOBAL PROPERTY SIGNET_SCHEMA_HEADERS)
+get_property(schema_targets GLOBAL PROPERTY SIGNET_SCHEMA_TARGETS)
+signet_write_schema_check("${CMAKE_CURRENT_BINARY_DIR}/unique_schema_names.c++" ${schema_headers})
+add_library(unique_schema_names OBJECT "${CMAKE_CURRENT_BINARY_DIR}/unique_schema_names.c++")
+target_link_libraries(unique_schema_names PRIVATE CapnProto::capnp)
+add_dependencies(unique_schema_names signet_schema signet_bot signet_test_things ${schema_targets})

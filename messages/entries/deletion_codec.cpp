@@ -25,7 +25,7 @@ bytes copies_found_entry(const found_copies& what) {
 bytes erasures_restored_entry(std::span<const erasure> what) {
   return entry_builder::build(128 * what.size(), [&](schema::LogEntry::Builder& entry) {
     for (auto each = what.begin(); auto out : entry.initErasuresRestored(static_cast<unsigned>(what.size()))) {
-      out.setWhat(static_cast<schema::Erasure::What>(each->what));
+      out.setWhat(static_cast<schema::RestoredErasure::What>(each->what));
       out.setWho(entry_builder::octets(each->who.view()));
       out.setMessage(entry_builder::octets(each->message.is_zero() ? bytes_view{} : each->message.view()));
       out.setPlace(each->place);
@@ -49,11 +49,11 @@ found_copies read_copies_found(field_reader& fields, schema::CopiesFound::Reader
   return out;
 }
 
-std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<schema::Erasure>::Reader in) {
+std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<schema::RestoredErasure>::Reader in) {
   std::vector<erasure> out;
   fields.good = fields.good && in.size() <= deletions_per_entry_max;
   for (unsigned i = 0; fields.good && i < in.size(); ++i) {
-    fields.good = in[i].getWhat() <= schema::Erasure::What::MESSAGE;
+    fields.good = in[i].getWhat() <= schema::RestoredErasure::What::MESSAGE;
     out.push_back({static_cast<erasure::kind>(in[i].getWhat()), fields.as<permalink>(in[i].getWho()),
                    fields.as_or_none<link>(in[i].getMessage()), in[i].getPlace(), wall_ms{in[i].getTimeMs()},
                    wall_ms{in[i].getSinceMs()}});

@@ -7,6 +7,6 @@
 namespace signet {
 
 found_copies read_copies_found(field_reader& fields, schema::CopiesFound::Reader in);
-std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<schema::Erasure>::Reader in);
+std::vector<erasure> read_erasures_restored(field_reader& fields, capnp::List<schema::RestoredErasure>::Reader in);
 
 } // namespace signet

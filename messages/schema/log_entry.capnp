@@ -35,7 +35,7 @@ struct LogEntry {
     readerNamed @24 :Data;             # A reader record, as it arrived.
     fileChanged @25 :FileChanged;
     copiesFound @26 :CopiesFound;      # This and the following kinds need feature level 3.
-    erasuresRestored @27 :List(Erasure);
+    erasuresRestored @27 :List(RestoredErasure);
     accountSaved @28 :AccountSaved;
     fileBucketChanged @29 :FileBucketChanged;
     gatewayChanged @30 :GatewayChanged;
@@ -395,7 +395,7 @@ struct CopiesFound {
   }
 }
 
-struct Erasure {
+struct RestoredErasure {
   # An erasure that a restore has rolled back, and that is applied again.
   what @0 :What;
   who @1 :Identity.Permalink;
