@@ -9,6 +9,7 @@
 #include "net/http_grants.hpp"
 #include "storage/setup/bucket_variables.hpp"
 #include "storage/setup/settings_advice.hpp"
+#include "storage/setup/toml_depth.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -563,6 +564,8 @@ std::optional<std::string> closest(std::string_view word, const std::vector<std:
   std::optional<std::string> best;
   std::size_t best_distance = std::max<std::size_t>(2, word.size() / 3) + 1;
   for (const auto& candidate : known) {
+    if (word.size() >= candidate.size() + best_distance)
+      continue;
     // Levenshtein distance, one row at a time.
     std::vector<std::size_t> row(candidate.size() + 1);
     for (std::size_t j = 0; j < row.size(); ++j)
@@ -586,6 +589,9 @@ std::optional<std::string> closest(std::string_view word, const std::vector<std:
 
 result<node_settings> parse_settings(std::string_view text, std::string_view origin, const std::string& name,
                                      const std::map<std::string, std::string>& environment) {
+  if (const auto line = find_overlong_toml_key(text))
+    return fail(ec::configuration, std::string(origin) + ", line " + std::to_string(*line) + ": a name has more than " +
+                                     std::to_string(toml_key_parts_max) + " dotted parts; see cluster.conf for all sections and keys");
   toml::table parsed;
   try {
     parsed = toml::parse(text, origin);

@@ -251,6 +251,19 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_another_nodes_section_is_reported_too) {
   BOOST_TEST(holds(refusal(table_of(lines), "a"), "did you mean listen.mqtt?"));
 }
 
+BOOST_AUTO_TEST_CASE(a_name_with_very_many_parts_is_refused_wherever_it_is) {
+  for (const std::string part : {"a.", "\"=\" . ", "'\\'.", "\"\\\"#\"."}) {
+    std::string name;
+    for (int i = 0; i < 100'000; ++i)
+      name += part;
+    name += "z";
+    for (const auto& line : {"[" + name + "]", "[[" + name + "]]", name + " = 1", "x = [\"\"\"a\"\"\"\", {" + name + " = 1}]"})
+      BOOST_TEST(holds(refusal("# it's a comment\n" + line), "line 2: a name has more than 16 dotted parts"));
+  }
+  const std::string dots(40, '.');
+  BOOST_TEST(parse_settings("# " + dots + "\n[node]\ndata = \"" + dots + "\"\n", "x.conf", "n", {}).has_value());
+}
+
 BOOST_AUTO_TEST_CASE(a_heartbeat_leaves_room_for_two_lost_ones) {
   BOOST_TEST(holds(refusal("[cluster]\nelection_ms = 100\nheartbeat_ms = 50\n"), "at most a third"));
   auto got = parse_settings("[cluster]\nelection_ms = 900\nheartbeat_ms = 300\n", "x.conf", "n", {});
