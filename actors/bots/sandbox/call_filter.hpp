@@ -23,6 +23,9 @@ struct call_grants {
 /// Restricts the calling thread and the program that it executes.
 void restrict_calls(const call_grants& grants);
 
+/// Takes only the network from the calling thread, and from the threads and processes that it starts.
+void forbid_network();
+
 /// One seccomp filter. Any failure ends the launcher.
 class call_filter {
 public:

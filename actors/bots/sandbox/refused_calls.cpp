@@ -98,6 +98,13 @@ void refuse_access_to_other_processes(call_filter& filter) {
 
 } // namespace
 
+void forbid_network() {
+  call_filter filter{SCMP_ACT_ALLOW};
+  refuse_local_sockets(filter, false);
+  forbid_calls(filter, {SCMP_SYS(io_uring_setup)}); // a ring can create sockets
+  filter.load();
+}
+
 void add_refused_calls(call_filter& filter, const call_grants& grants) {
   refuse_administration(filter);
   refuse_unchecked_opens(filter);

@@ -3,6 +3,7 @@
 #include "actors/bots/hosting/bot_settings.hpp"
 #include "actors/bots/history.hpp"
 #include "actors/bots/process/host.hpp"
+#include "actors/bots/sandbox/call_filter.hpp"
 #include "actors/bots/sandbox/program_archive.hpp"
 #include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
@@ -159,6 +160,8 @@ public:
   std::shared_ptr<const bytes> program(log_index release) {
     return replacement_ ? replacement_ : release_at(release).program;
   }
+  /// The module of a trusted bot is not loaded, because no sandbox would keep it from the network.
+  bool can_run(log_index release) { return program(release) || trusted_.contains(name_); }
 
 private:
   /// Told in fields where Cap'n Proto's bytes say little: in states.
@@ -191,6 +194,9 @@ private:
     for (const auto* disguise : disguises)
       if (bots::find_difference(usual, run(disguise)))
         return "it depends on the order of addresses, for example of pointers in a set: sort by a value";
+    const auto& manifest = release_at(turn.release).manifest;
+    if (usual.error && !manifest.empty() && bots::read_manifest(manifest).network)
+      return "it may need the network, which a replay does not have; only the recorded results of effects and steps are replayed";
     if (turn.result.error)
       return "the original turn failed, perhaps for a cause outside the program, or the program has been fixed since";
     const auto& ran = release_at(turn.release).program;
@@ -222,6 +228,7 @@ private:
                          file ? std::make_shared<const descriptor>(hold_program(name_, *file)) : nullptr,
                          std::filesystem::read_symlink("/proc/self/exe").string(), {"--witness", disguise}};
     program.memory_only = at_.is_encrypted;
+    program.manifest.network = false;
     const auto* trusted = program.file ? nullptr : &trusted_.at(name_);
     return std::make_unique<patient_host>(std::move(program), trusted);
   }
@@ -252,8 +259,10 @@ int debug(replayer& with, const past_turn& turn) {
   std::filesystem::permissions(program, std::filesystem::perms::owner_all);
   std::cerr << "turn " << turn.request.number << " is in " << request << "; in gdb, set a breakpoint, then type run\n";
   const auto run = "set args < " + request;
+  forbid_network();
   ::execlp("gdb", "gdb", "-q", "-ex", run.c_str(), program.c_str(), nullptr);
-  return report({ec::not_found, "gdb could not be started; install it, or run: " + program + " < " + request}, {});
+  std::filesystem::remove_all(directory);
+  return report({ec::not_found, "gdb could not be started; install it, and repeat the command"}, {});
 }
 
 /// Visits the turns that can be run again, and says how many cannot.
@@ -284,11 +293,15 @@ int replay(const replay_flags& flags, const common_flags& common) {
   replayer again{*at, flags.bot, replacement};
   std::uint64_t turns = 0, differ = 0;
   std::optional<past_turn> last;
+  bool lacks_program = false;
   visit_turns(*at, flags, [&](const past_turn& turn) {
     if (flags.gdb) {
       last = turn;
       return flags.until == 0 || turn.request.number < flags.until;
     }
+    lacks_program = !again.can_run(turn.release);
+    if (lacks_program)
+      return false;
     ++turns;
     const auto difference = again.run_again(turn);
     differ += difference.has_value();
@@ -300,6 +313,9 @@ int replay(const replay_flags& flags, const common_flags& common) {
                 << (difference ? paint(colour::red, "differs") + "\n  " + harmless_lines(*difference) : paint(colour::green, "same")) << "\n";
     return flags.until == 0 || turn.request.number < flags.until;
   });
+  if (lacks_program)
+    return report({ec::configuration, "the program of " + flags.bot + " is a trusted module, or is no longer in the log; name its "
+                                      "executable with --program"}, common);
   if (flags.gdb ? !last : turns == 0)
     return report({ec::not_found, "there is no turn to replay: this conversation or actor has had none, or their contents were deleted"}, common);
   if (flags.gdb)
@@ -351,7 +367,7 @@ void add_replay_commands(CLI::App& app, invocation& call) {
     add_json(command, call);
   };
   auto* replayed = app.add_subcommand("replay",
-                                      "Replay a bot's conversation from the log and report differences; nothing is sent or changed");
+                                      "Replay a bot's conversation from the log and report differences, without network access; nothing is sent or changed");
   common(*replayed);
   replayed->add_option("--program", flags->program, "Replay with this file or directory instead of the release that originally ran")
     ->check(not_empty())->option_text("FILE");
