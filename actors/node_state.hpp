@@ -6,9 +6,11 @@
 #include "actors/admin/console_links.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
+#include "actors/admin/program_uploads.hpp"
 #include "actors/admin/reader_watch.hpp"
 #include "actors/admin/space_reclaimer.hpp"
 #include "actors/bots/bots.hpp"
+#include "actors/bots/hosting/release_loader.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
 #include "actors/healing/store_watch.hpp"
@@ -49,6 +51,8 @@ struct node::state {
   backup_schedule backups;
   std::atomic<bool> awaits_admission{false};
   console_links links;
+  program_uploads uploads;
+  release_loader loader{[this] { return services_of_bots(); }};
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
@@ -86,9 +90,9 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings,         cluster,   *key,     store->store(), trusted,  *clock,   door,  peers.get(),
-            disk_watch.get(), readers,   growth,   *live,          stopping, *system,  root,  services,
-            *files,           *restored, *queries, bot_runners,    backups,  *barrier, links, *push};
+    return {settings, cluster,     *key,    store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
+            readers,  growth,      *live,   stopping,       *system, root,   services, *files,      *restored,
+            *queries, bot_runners, backups, *barrier,       links,   *push,  uploads,  loader};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

@@ -119,6 +119,10 @@ child_specs node::state::jobs() {
                [this] { growth.poll(store->store().read().live_bytes(storage::all_tables()), clock->steady()); });
   every_second("compaction", [this] { reclaimer.poll(running()); });
   every_second("reader-watch", [this] { readers.poll(store->store(), clock->steady()); });
+  every_second("deploy-expiry", [this] {
+    loader.expire(clock->steady());
+    uploads.expire(clock->steady());
+  });
   if (!settings.backup.location.empty())
     every_second("backups", [this] { backups.poll(running()); });
   if (storage::is_restore_unrecorded(store->store().read())) {

@@ -2,9 +2,11 @@
 
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/program_uploads.hpp"
 #include "actors/admin/timer_display.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/bots/dispatch/rendezvous.hpp"
+#include "actors/bots/hosting/release_loader.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "signet/turn_json.hpp"
@@ -17,6 +19,7 @@
 #include "storage/views/read.hpp"
 
 #include <caf/scoped_actor.hpp>
+#include <thread>
 
 namespace signet {
 namespace {
@@ -46,8 +49,7 @@ api::turn_cause describe(const bot_cause& cause) {
 
 /// These requests store a program or rewrite many rows, so the disk reserve may not suffice for them.
 bool may_write_much(std::string_view action) {
-  return action == api::store.action || action == api::deploy.action || action == api::move.action ||
-         action == api::remove.action;
+  return action == api::deploy.action || action == api::move.action || action == api::remove.action;
 }
 
 class answering {
@@ -264,15 +266,17 @@ private:
   result<api::moved_invocations> move(const api::move_request& asked) {
     const auto target = asked.index != 0 ? log_index{asked.index} : storage::find_bot(txn_, who_)->release;
     const auto releases = "; signet bot releases " + name_ + " lists the releases";
-    if (!storage::find_release(txn_, who_, target))
+    const auto row = storage::find_release(txn_, who_, target);
+    if (!row)
       return fail(ec::not_found, "there is no release " + to_string(target) + releases);
     const auto count = count_movable(txn_, who_, id<permalink>(asked.user), log_index{asked.from}, target);
     if (count == 0)
       return fail(ec::not_found,
                   "no such invocation is pinned to another release than " + to_string(target) + releases);
-    return propose(bot_ordered_entry(
-                       {who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user), asked.from}),
-                   "these invocations have ended")
+    const bot_order_given order{who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user),
+                                asked.from};
+    return once_loaded({name_, row->program, row->manifest},
+                       [&] { return propose(bot_ordered_entry(order), "these invocations have ended"); })
         .map([&](const auto&) { return api::moved_invocations{.moved = count, .release = value(target)}; });
   }
 
@@ -336,19 +340,22 @@ private:
     if (value(index) == 0)
       return fail(ec::not_found, "this is the first release of the bot; there is none before it");
     const auto name = name_;
+    const auto row = storage::find_release(txn_, who_, index);
+    if (!row)
+      return fail(ec::not_found, "release " + to_string(index) + ". A bot keeps its last " +
+                                     std::to_string(storage::bot_releases_kept) +
+                                     " releases; choose one from signet bot releases " + name +
+                                     ", or deploy the program again");
     bot_order_given order{who_, bot_order_given::kind::release, value(index), {}};
     const auto signed_by = sign(order, name, asked.owner, [&](const cluster_id& cluster) {
       return rollback_content(cluster, name, order.step, index);
     });
     if (!signed_by)
       return tl::make_unexpected(signed_by.error());
-    auto done = say(bot_ordered_entry(order), "release " + to_string(index));
+    auto done = once_loaded({name, row->program, row->manifest},
+                            [&] { return say(bot_ordered_entry(order), "release " + to_string(index)); });
     if (done)
       done->release = value(index);
-    else if (done.error().code == ec::not_found)
-      done.error().context += ". A bot keeps its last " + std::to_string(storage::bot_releases_kept) +
-                              " releases; choose one from signet bot releases " + name +
-                              ", or deploy the program again";
     return done;
   }
 
@@ -366,7 +373,8 @@ private:
     const auto bot = find_bot_identity(route_.keys, name);
     if (!bot)
       return tl::make_unexpected(bot.error());
-    what.step = storage::read_charter(txn_, bot->who).steps + 1;
+    if (what.step == 0)
+      what.step = storage::read_charter(txn_, bot->who).steps + 1;
     what.signer = bot->keys.sign.public_half();
     what.signature = bot->keys.sign.sign(label::deployment, content(*cluster));
     return {};
@@ -376,6 +384,8 @@ private:
   result<api::applied> say(bytes entry, const std::string& about) {
     auto done = propose(std::move(entry), about);
     if (done) {
+      done->checked = true;
+      await_runner();
       const auto after = route_.store->read();
       done->missing_kinds = {find_missing_kinds(after, storage::find_bot_named(after, name_).value_or(permalink{}))};
       return done;
@@ -399,6 +409,42 @@ private:
     }
   }
 
+  /// The runner of a new bot starts a moment after its deployment, and the next request may need it.
+  void await_runner() {
+    const auto deadline = std::chrono::steady_clock::now() + bots_timeout;
+    while (!ask_runner(name_, status_asked{}) && std::chrono::steady_clock::now() < deadline)
+      std::this_thread::sleep_for(5ms);
+  }
+
+  /// Every request that selects a release goes through here, so `select` runs only if the release loads.
+  template <class Select>
+  result<api::applied> once_loaded(const release_candidate& what, const Select& select) {
+    route_.uploads->touch(what.program, route_.clock->steady());
+    const auto source = [&]() -> result<bytes> {
+      auto stored = storage::read_program(txn_, what.program);
+      return stored ? std::move(*stored) : route_.uploads->read(what.program);
+    };
+    auto done = route_.loader->load(what, source, bots_timeout).and_then(select);
+    const auto code = done ? ec::ok : done.error().code;
+    if (code != ec::behind && code != ec::not_leader && code != ec::version_conflict) // those requests are repeated
+      route_.loader->forget(what);
+    return done;
+  }
+
+  /// The program is stored only if its absence is the one reason for refusing the deployment.
+  result<api::applied> store_and_deploy(const bot_deployment& what) {
+    const auto submit = [&] { return say(bot_deployed_entry(what), "the program, or its signature"); };
+    const auto store_chunk = [&](const program_part& part) {
+      return propose(program_stored_entry(part), "the program").map([](const api::applied&) {});
+    };
+    auto done = submit();
+    if (!done && done.error().code == ec::not_found)
+      done = route_.uploads->store(txn_, what.program, store_chunk, bots_timeout).and_then(submit);
+    if (done)
+      route_.uploads->forget(what.program);
+    return done;
+  }
+
   result<api::applied> store_part(const api::store_request& asked) {
     program_part part;
     part.program = id<digest>(asked.program);
@@ -408,7 +454,7 @@ private:
     if (!data || part.program.is_zero())
       return fail(ec::configuration, "a program chunk needs the fields program and data");
     part.data = std::move(*data);
-    return propose(program_stored_entry(part), "the program");
+    return route_.uploads->add(part, route_.clock->steady()).map([] { return api::applied{}; });
   }
 
   result<api::applied> deploy(const api::deploy_request& asked) {
@@ -447,7 +493,7 @@ private:
                                     [&](const cluster_id& cluster) { return deployment_content(cluster, what); });
         !signed_by)
       return tl::make_unexpected(signed_by.error());
-    auto done = say(bot_deployed_entry(what), "the program, or its signature");
+    auto done = once_loaded({what.name, what.program, what.manifest}, [&] { return store_and_deploy(what); });
     if (done) {
       done->bot = what.bot.hex();
       done->release = done->epoch;

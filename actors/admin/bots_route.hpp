@@ -24,6 +24,10 @@ struct bots_route {
   caf::actor supervisor;  ///< of the bots; null: it does not run
   const trusted_bots* trusted = nullptr;
   const class query_service_handle* queries = nullptr;  ///< null: queries are refused
+  /// Only answer() needs these.
+  class program_uploads* uploads = nullptr;
+  class release_loader* loader = nullptr;
+  class clock_source* clock = nullptr;
 
   /// configuration: a request that makes no sense; not_found; what apply or the replica say.
   result<std::string> answer(const std::string& request) const;

@@ -19,10 +19,12 @@ class growth_watch;
 class live_settings;
 class node_clock;
 class peering;
+class program_uploads;
 class push_service;
 class query_service_handle;
 class read_barrier;
 class reader_watch;
+class release_loader;
 class restore_gate;
 class store_watch;
 
@@ -54,6 +56,8 @@ struct running_node {
   read_barrier& barrier;
   console_links& links;
   const push_service& push;
+  program_uploads& uploads;
+  release_loader& loader;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

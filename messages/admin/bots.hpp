@@ -85,8 +85,9 @@ struct store_request {
   SIGNET_JSON_FIELDS(program, size, part, data)
 };
 
-/// Without it, the node signs for the operators of the cluster. `step` is one more than in the bot's description; the
-/// error version_conflict means that this node had not applied the newest step yet, or that another request came first.
+/// Without `signer`, the node signs for the operators of the cluster, and `step` is optional. `step` is one more than
+/// in the bot's description; the error version_conflict means that this node had not applied the newest step yet, or
+/// that another request came first.
 struct owner_signature {
   std::uint64_t step{};
   std::string signer{}, signature{};
@@ -115,7 +116,8 @@ struct applied {
   std::optional<std::uint64_t> release{}; ///< after a deployment or rollback
   /// Kinds of actors that this release lacks, although pinned invocations or pending work may need them.
   omitted_if_empty<std::string> missing_kinds{};
-  SIGNET_JSON_FIELDS(index, epoch, bot, release, missing_kinds)
+  std::optional<bool> checked{}; ///< the release has loaded on the node; nodes up to 0.4.0 do not test that
+  SIGNET_JSON_FIELDS(index, epoch, bot, release, missing_kinds, checked)
 };
 
 struct deployment {
@@ -289,11 +291,15 @@ inline constexpr endpoint<bot_request, stored_counts> holdings{path, "holdings"}
 /// Runs a read-only handler of the bot on this node.
 inline constexpr endpoint<query_request, query_answer> query{path, "query"};
 
+/// Uploads a chunk of a program to this node. It enters the log with a `deploy` at the same node.
 inline constexpr endpoint<store_request, applied> store{path, "store"};
+/// `deploy`, `release` and `move` first load the release on this node. unavailable: it does not load, and nothing has
+/// changed. behind: the node is not finished, and continues if the request is repeated.
 inline constexpr endpoint<deploy_request, applied> deploy{path, "deploy"};
 inline constexpr endpoint<release_request, applied> release{path, "release"};
-inline constexpr endpoint<configure_request, applied> configure{path, "configure"};
 inline constexpr endpoint<move_request, moved_invocations> move{path, "move"};
+
+inline constexpr endpoint<configure_request, applied> configure{path, "configure"};
 /// The invocation becomes a dead letter when its actor runs next. not_found: it has ended.
 inline constexpr endpoint<kill_request, applied> kill{path, "kill"};
 /// Deletes a part of the bot. Repeat it until the error is not_found.

@@ -24,6 +24,14 @@ private:
 /// Of the environment variables that this node passes to the bot. Turns are spread only over nodes that agree in it.
 std::uint64_t hash_of_variables(std::string_view bot);
 
+/// Errors: configuration, with a sentence for the operator.
+result<const trusted_bot*> find_trusted_bot(const bot_services& services, const std::string& bot);
+/// As hold_program(). Errors: io.
+result<std::shared_ptr<const descriptor>> hold_program_of(const std::string& bot, bytes_view program);
+/// How this node runs a program of the bot.
+host_program describe_process(const bot_services& services, const std::string& bot, const std::string& manifest,
+                              std::shared_ptr<const descriptor> file);
+
 /// For one thread. `services` outlives it.
 class host_factory {
 public:

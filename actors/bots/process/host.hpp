@@ -39,6 +39,9 @@ struct host_listener {
   std::function<void()> outdated{};
   /// Of a running step. May be empty.
   std::function<void(std::uint64_t id, std::string text)> progress{};
+  /// If set, the process is only tested, and must be given no request. Once it has read from its input and waits for more, it is
+  /// ended, and this is called instead of `ended`.
+  std::function<void()> loaded{};
 };
 
 class bot_host {

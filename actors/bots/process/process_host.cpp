@@ -146,6 +146,8 @@ private:
 
   void live() {
     stand_back();
+    if (listener_.loaded)
+      send_probe();
     auto why = run_process();
     while (is_outdated_ && open_.empty() && !is_stopping()) {
       is_outdated_ = has_read_ = false;
@@ -156,9 +158,22 @@ private:
       wake();
       why = run_process();
     }
-    if (!is_stopping())
+    if (has_passed_probe_)
+      listener_.loaded();
+    else if (!is_stopping())
       listener_.ended(std::move(why), has_begun_);
     unpacked_.reset();
+  }
+
+  /// A space is a valid beginning of any request, so every program consumes it and waits for the rest of the line.
+  void send_probe() {
+    out_ = " ";
+    first_left_ = out_.size();
+    requests_taken_ = 1;
+    start_timer_.emplace(std::chrono::steady_clock::now(), program_.start_limit);
+  }
+  bool waits_after_probe() const {
+    return listener_.loaded && has_read_ && (is_process_idle(child_) || cpu_time_of(child_) - used_before_ >= loading_cpu_max);
   }
 
   /// Why it is over.
@@ -237,11 +252,11 @@ private:
     return rc == 0 ? std::string{} : "it could not be started: " + program_.launcher + ": " + std::strerror(rc);
   }
 
-  static std::string describe_end(int status) {
+  std::string describe_end(int status) const {
     if (WIFSIGNALED(status))
       return "its process was ended by signal " + std::to_string(WTERMSIG(status)) + " (" + ::strsignal(WTERMSIG(status)) + ")";
     if (WEXITSTATUS(status) == sandbox_failed)
-      return "its process could not be started; see signet bot tail";
+      return listener_.loaded ? "its process could not be started" : "its process could not be started; see signet bot tail";
     return "its process has ended with exit code " + std::to_string(WEXITSTATUS(status));
   }
 
@@ -284,7 +299,7 @@ private:
           return "its process exceeded the " + limit;
         }
       }
-      if (now >= starving_again && !open_.empty()) {
+      if (now >= starving_again && (!open_.empty() || listener_.loaded)) {
         starving_again = now + starving_period;
         report_lost_time();
       }
@@ -293,6 +308,9 @@ private:
         has_read_ = true;
         used_before_ = cpu_time_of(child_);
       }
+      has_passed_probe_ = waits_after_probe();
+      if (has_passed_probe_)
+        return {};
       if (!has_read_ && start_timer_ && start_timer_->has_expired()) {
         has_begun_ = false;
         auto why = "it did not read its first request within the start limit of " + std::to_string(program_.start_limit.count()) + " s";
@@ -313,7 +331,7 @@ private:
                       rows_.awaited(),
                       checkpoints_.awaited()};
       const bool muted = said_.get() >= 0 && !listens;
-      const bool is_watched = !open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0);
+      const bool is_watched = listener_.loaded || (!open_.empty() && (!has_read_ || open_.begin()->second.cpu_max.count() > 0));
       const auto wait = is_watched || is_loading_ ? watch_period : muted || !open_.empty() ? starving_period : memory_period;
       if (::poll(all, std::size(all), static_cast<int>(wait.count())) < 0 && errno != EINTR)
         return "poll: " + std::string{std::strerror(errno)};
@@ -606,7 +624,7 @@ private:
   std::size_t first_left_ = 0;      ///< of the first request, to be written
   std::uint64_t requests_taken_ = 0;
   bool has_read_ = false;           ///< the first request
-  bool has_begun_ = false, was_ready_ = false;
+  bool has_begun_ = false, was_ready_ = false, has_passed_probe_ = false;
   std::optional<start_timer> start_timer_;  ///< none before the first request
   std::string limit_reported_;      ///< what explain_limit() has found in the log since the last result
   std::string name_files_;

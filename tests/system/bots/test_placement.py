@@ -171,14 +171,17 @@ class Placement(Operating):
         self.order("bot", "deploy", self.here / "mill.py")
         self.work_everywhere()
 
-    def test_a_follower_reports_a_release_that_does_not_start(self) -> None:
+    def test_a_follower_refuses_a_release_that_does_not_load(self) -> None:
         leader, self.node = self.node, next(each for each in self.cluster.members if each is not self.node)
         self.wait_for_hosts(*self.cluster.members)
         working = self.order("bot", "stats", "mill")[0]["release"]
         (self.here / "mill.py").write_text(ENDS_WHILE_LOADING + PROGRAM)
         failed = self.try_order("bot", "deploy", self.here / "mill.py")
         self.assertEqual(failed.returncode, 1)
-        self.assertRegex(failed.stdout, f"(?s)is not working: .*exit code 7.*rollback mill --release {working}")
+        self.assertRegex(failed.stderr, f"does not load on node {self.node.name}: .*exit code 7")
+        self.assertEqual(self.order("bot", "stats", "mill")[0]["release"], working)
+        (self.here / "mill.py").write_text(PROGRAM + "# the next release")
+        self.order("bot", "deploy", self.here / "mill.py")
         (done,) = self.order("bot", "rollback", "mill")
         self.assertEqual((done["release"], done["checked"], done["trouble"]), (working, True, ""))
         self.node = leader

@@ -1,7 +1,12 @@
-"""A Python bot in the sandbox of a node: all the threads that it may declare, and what it prints."""
+"""A Python bot in the sandbox of a node: its threads and prints, the loading of its releases, and its replay."""
+import json
+import os
+import socket
+import tempfile
 import unittest
+from unittest import mock
 
-from sandboxed import Node, Sandboxed
+from sandboxed import Node, Sandboxed, wait_for
 
 PROGRAM = """
 print("importing...", end="", flush=True)
@@ -23,15 +28,26 @@ def meet(c):
 
 bot.run()
 """
-ENDS_AT_ITS_START = """
-import sys, time
+RELEASE = """
+import os, sys, time, signet_bot
 if "--describe" not in sys.argv:
-    end = time.monotonic() + {seconds}
-    while time.monotonic() < end:
-        pass
-    sys.exit(7)
-import signet_bot
-signet_bot.Bot("plain").run()
+    {start}
+bot = signet_bot.Bot("plain", attempts_max=1)
+bot.on("text")(lambda c: c.reply("{name}"))
+
+@bot.on("wait")
+async def wait(c):
+    await c.sleep(3_600_000)
+
+bot.run()
+"""
+CALLS_A_SERVICE = """#!/usr/bin/env python3
+import json, socket, sys
+if "--describe" in sys.argv:
+    sys.exit(print(json.dumps({{"name": "plain", "network": True, "attempts_max": 1}})))
+for line in sys.stdin:
+    socket.create_connection(("127.0.0.1", {port})).close()
+    print(json.dumps({{"id": json.loads(line)["id"], "send": [{{"text": "called"}}]}}), flush=True)
 """
 
 
@@ -44,35 +60,81 @@ class PythonDeployed(Sandboxed):
         self.wait_for_log("importing...done")
         self.wait_for_log("from C")
 
-    def test_a_deploy_fails_if_the_program_ends_at_its_start(self):
-        self.start(Node())
-        for seconds in 0, 1:
-            with self.subTest(seconds_of_start_up=seconds):
-                (program := self.here / "plain.py").write_text(ENDS_AT_ITS_START.format(seconds=seconds))
-                self.assertRaisesRegex(RuntimeError, '"trouble":".*exit code 7', self.order, "bot", "deploy", program)
+    def write_release(self, name, start="pass"):
+        (program := self.here / "plain.py").write_text(RELEASE.format(name=name, start=start))
+        return program
 
-    def test_a_rollback_fails_if_its_release_does_not_start_and_a_failed_deploy_names_the_working_one(self):
+    def refusal(self, *words):
+        failed = self.signet("bot", *words, "--data", self.node.data, check=False)
+        self.assertEqual(failed.returncode, 1, failed.stderr)
+        return failed.stderr
+
+    def stored_programs(self):
+        return self.shown("log").count("program")
+
+    def test_a_release_that_does_not_load_is_not_deployed(self):
         self.start(Node())
-        (program := self.here / "plain.py").write_text('import signet_bot\nsignet_bot.Bot("plain").run()')
-        working = str(self.order("bot", "deploy", program)[0]["release"])
-        for seconds in 0, 0.1:
-            program.write_text(ENDS_AT_ITS_START.format(seconds=seconds))
-            failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
-            self.assertIn(f"signet bot rollback plain --release {working}\n", failed.stdout)
-            self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
-        self.assertRaises(RuntimeError, self.order, "bot", "deploy", program)
-        for seconds in 0.1, 0.2:  # the release that is already failing, and then a new one
-            program.write_text(ENDS_AT_ITS_START.format(seconds=seconds))
-            failed = self.signet("bot", "deploy", program, "--data", self.node.data, check=False)
-            self.assertEqual(failed.returncode, 1)
-            self.assertIn("choose a release from signet bot releases plain", failed.stdout)
-        failed = self.signet("bot", "rollback", "plain", "--data", self.node.data, check=False)
-        self.assertEqual(failed.returncode, 1)
-        self.assertRegex(failed.stdout, "this release is not working: .*exit code 7")
+        self.assertIn("exit code 7", self.refusal("deploy", self.write_release("broken", "sys.exit(7)")))
+        self.assertEqual(self.order("bot", "list"), [[]])
+        self.deploy(self.write_release("working"))
+        releases, stored = self.order("bot", "releases", "plain"), self.stored_programs()
+        for start, cause in (
+            ('open("settings.ini")', "FileNotFoundError"),
+            ("sys.exit(0)", "exit code 0"),
+            ("time.sleep(2.5); sys.exit(7)", "exit code 7"),  # longer than one request waits
+        ):
+            with self.subTest(start):
+                self.assertIn(cause, self.refusal("deploy", self.write_release("broken", start)))
+                self.assertEqual(self.answer("hello"), "working")
+        self.assertEqual(self.order("bot", "releases", "plain"), releases)
+        self.assertEqual(self.stored_programs(), stored)
+        self.assertEqual(self.order("bot", "dead-letters", "plain"), [[]])
+
+    def test_no_command_selects_a_release_that_no_longer_loads(self):
+        self.start(Node())
+        with tempfile.NamedTemporaryFile(dir="/tmp") as needed:
+            needs_file = f"os.stat({needed.name!r})"
+            for name, start in (("first", needs_file), ("second", "pass"), ("third", needs_file), ("fourth", "pass")):
+                self.deploy(self.write_release(name, start))
+        first, second, third, fourth = (each["release"] for each in self.order("bot", "releases", "plain")[0])
+        self.signet("id", "new", "zoe")
+        self.signet("send", "--as", "zoe", "--to", "plain", "--type", "wait", "now", "--node", self.node.url)
+        wait_for("a pinned invocation", lambda: self.order("bot", "releases", "plain")[0][-1]["pinned"])
+        self.assertIn("FileNotFoundError", self.refusal("move", "plain", "--all", "--release", third))
+        self.assertIn("FileNotFoundError", self.refusal("rollback", "plain", "--release", third))
+        self.assertIn("keeps its last 5 releases", self.refusal("rollback", "plain", "--release", 1))
+        self.assertEqual(self.answer("hello"), "fourth")
+
         self.order("bot", "pause", "plain")
-        self.assertEqual(self.order("bot", "rollback", "plain", "--release", working)[0]["trouble"], "")
-        failed = self.signet("bot", "rollback", "plain", "--release", 1, "--data", self.node.data, check=False)
-        self.assertIn("keeps its last 5 releases", failed.stderr)
+        done = self.signet("bot", "rollback", "plain", "--data", self.node.data, "--json")
+        self.assertIn(f"release {third} is skipped", done.stderr)
+        self.assertEqual(json.loads(done.stdout)["release"], second)
+        self.order("bot", "resume", "plain")
+        self.assertIn("none of the earlier releases of plain loads", self.refusal("rollback", "plain"))
+        self.assertEqual(self.answer("hello"), "second")
+
+    def test_a_replay_has_no_network(self):
+        self.start(Node())
+        service = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        port = service.getsockname()[1]
+        (program := self.here / "plain").write_text(CALLS_A_SERVICE.format(port=port))
+        program.chmod(0o755)
+        self.deploy(program, "--allow-network")
+        says = self.person("plain")
+        self.assertEqual(says("hello"), ["called"])
+        service.accept()[0].close()
+
+        replay = ("replay", "--bot", "plain", "--user", says.who)
+        for replacement in ((), ("--program", program)):
+            self.assertIn("it may need the network", self.shown(*replay, *replacement))
+        # This debugger runs the program on the request at once: gdb -q -ex "set args < REQUEST" PROGRAM.
+        (debugger := self.here / "gdb").write_text('#!/bin/sh\n"$4" < "${3#*< }"\nrm -r "${4%/*}"\n')
+        debugger.chmod(0o755)
+        environment = {**self.node.environment(), "PATH": f"{self.here}:{os.environ['PATH']}"}
+        with mock.patch.object(self.node, "environment", return_value=environment):
+            self.assertIn("PermissionError", self.shown(*replay, "--gdb"))
+        service.setblocking(False)
+        self.assertRaises(BlockingIOError, service.accept)
 
 
 if __name__ == "__main__":

@@ -148,8 +148,9 @@ class NotRoot(unittest.TestCase):
         for trusts_bots, code, said in (("false", 1, "sandbox: not started"), ("true", 0, "this bot can read the node's keys")):
             with self.subTest(trusts_bots), self.node(without(LANDLOCK), trusts_bots) as data:
                 self.assertIn("node.unconfined_bots", self.deploy(data).stderr)  # the command does not run it either
-                self.assertEqual(self.deploy(data, env={"SIGNET_NODE_UNCONFINED_BOTS": "true"}).returncode, code)
-                wait_for(said, lambda: said in self.log(data))
+                done = self.deploy(data, env={"SIGNET_NODE_UNCONFINED_BOTS": "true"})
+                self.assertEqual(done.returncode, code)
+                wait_for(said, lambda: said in (done.stderr if code else self.log(data)))
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "needs the names that systemd has for groups of system calls")
     @unittest.skipIf("ASAN_OPTIONS" in os.environ, "AddressSanitizer looks for leaks by tracing, which the unit forbids")

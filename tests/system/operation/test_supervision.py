@@ -28,6 +28,7 @@ BACKGROUND = [
     "growth-watch",
     "compaction",
     "reader-watch",
+    "deploy-expiry",
     "push",
     "store-scrub",
 ]

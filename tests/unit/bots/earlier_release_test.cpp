@@ -1,5 +1,4 @@
-// The start check of `bot deploy` and `bot rollback` must not blame a release for the failures of the one that it
-// replaces.
+// The status of a bot must not blame a release for the failures of the one that it replaces.
 #include "tests/unit/bots/stage.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -28,7 +27,6 @@ struct busy_bot : stage {
     feed(bot_host_ended{id, "exit code 1", has_begun});
   }
 
-  /// The condition that the start check uses.
   bool reports_failed_process() const {
     const auto picture = core->picture();
     const bool for_release_0_3 = !picture.last_failure.empty() && picture.last_cause == picture.last_failure;

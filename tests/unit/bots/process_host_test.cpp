@@ -22,15 +22,18 @@ struct ending {
   std::size_t lines = 0;
 };
 
+host_program program_of(const std::filesystem::path& directory, const std::string& script, bool braked, std::chrono::seconds start_limit) {
+  const auto launcher = directory / "launcher";
+  std::ofstream{launcher} << "#!/bin/sh\n" << script << "\n";
+  std::filesystem::permissions(launcher, std::filesystem::perms::owner_all);
+  return {"test", {}, std::make_shared<const descriptor>(hold_program("test", {})), launcher.string(), {}, braked, {}, false, start_limit};
+}
+
 /// A process that runs this script, given one request.
 std::unique_ptr<bot_host> start(const std::filesystem::path& directory, const std::string& script, host_listener listener,
                                 std::chrono::milliseconds cpu_max = {}, bool braked = false,
                                 std::chrono::seconds start_limit = bot_start_limit) {
-  const auto launcher = directory / "launcher";
-  std::ofstream{launcher} << "#!/bin/sh\n" << script << "\n";
-  std::filesystem::permissions(launcher, std::filesystem::perms::owner_all);
-  auto host = start_process_host({"test", {}, std::make_shared<const descriptor>(hold_program("test", {})), launcher.string(), {}, braked,
-                                  {}, false, start_limit}, std::move(listener));
+  auto host = start_process_host(program_of(directory, script, braked, start_limit), std::move(listener));
   bots::turn_request request;
   request.id = 1;
   request.cause = bots::presence_changed{true};
@@ -52,9 +55,28 @@ ending run(const std::string& script, std::chrono::seconds start_limit = bot_sta
   return ended.get();
 }
 
+/// "loaded", or why the script does not load.
+std::string test_loading(const std::string& script, std::chrono::seconds start_limit = bot_start_limit) {
+  const signet::testing::scratch_directory scratch;
+  std::promise<std::string> outcome;
+  const auto host = start_process_host(program_of(scratch.path(), script, false, start_limit),
+                                       {.ready = [] {}, .turn_ended = {},
+                                        .ended = [&](const std::string& why, bool) { outcome.set_value(why); },
+                                        .said = [](const std::string&) {}, .starved = [](std::chrono::milliseconds) {},
+                                        .loaded = [&] { outcome.set_value("loaded"); }});
+  return outcome.get_future().get();
+}
+
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(process_host)
+
+BOOST_AUTO_TEST_CASE(a_program_has_loaded_only_when_it_waits_for_a_request) {
+  BOOST_TEST(test_loading("read request; exit 3") == "loaded");
+  BOOST_TEST(test_loading("exit 0") == "its process has ended with exit code 0");
+  BOOST_TEST(test_loading("sleep 0.3; exit 7") == "its process has ended with exit code 7");
+  BOOST_TEST(test_loading("exec sleep 600", 1s) == "it did not read its first request within the start limit of 1 s");
+}
 
 BOOST_AUTO_TEST_CASE(only_a_process_that_has_read_a_request_may_have_died_of_it) {
   BOOST_TEST(!run("exit 1").has_begun);

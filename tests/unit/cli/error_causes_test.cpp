@@ -3,7 +3,6 @@
 #include "clients/cpp/client.hpp"
 #include "gateway/http/exchange.hpp"
 #include "messages/events.hpp"
-#include "tools/cli/bots/bot_start_check.hpp"
 #include "tools/cli/output.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -22,15 +21,6 @@ void check_follows_cause(const error& original, Decision holds) {
   BOOST_TEST(holds(original));
   BOOST_TEST(holds(passed_on(original)));
   BOOST_TEST(!holds(error{original.code, original.context}));
-}
-
-admin::bots::description bot_with_failure(const std::string& failure, const std::string& cause,
-                                          std::optional<bool> process_failed) {
-  admin::bots::description bot;
-  bot.here = {.phase = "working",
-              .activity = admin::runner_activity{.last_cause = cause},
-              .details = admin::runner_details{.last_failure = failure, .process_failed = process_failed}};
-  return bot;
 }
 
 } // namespace
@@ -70,20 +60,6 @@ BOOST_AUTO_TEST_CASE(signet_dev_names_its_flag_for_a_port) {
 BOOST_AUTO_TEST_CASE(an_explained_error_is_printed_without_the_general_sentence) {
   check_follows_cause(fail_explained(ec::not_found, "cannot read photo.jpg: no such file").value(),
                       [](const error& what) { return cli::error_text(what) == what.context; });
-}
-
-BOOST_AUTO_TEST_CASE(a_deployment_learns_that_the_process_has_failed) {
-  using cli::of_bots::has_process_failed;
-  BOOST_TEST(has_process_failed(bot_with_failure("exit code 1", "exit code 1", true)));
-  BOOST_TEST(has_process_failed(bot_with_failure("on node a: exit code 1", "exit code 1", true)));
-  BOOST_TEST(!has_process_failed(bot_with_failure("a handler failed", "a handler failed", false)));
-}
-
-BOOST_AUTO_TEST_CASE(a_deployment_understands_a_node_of_release_0_3) {
-  using cli::of_bots::has_process_failed;
-  BOOST_TEST(has_process_failed(bot_with_failure("exit code 1", "exit code 1", std::nullopt)));
-  BOOST_TEST(!has_process_failed(bot_with_failure("KeyError", "a handler failed", std::nullopt)));
-  BOOST_TEST(!has_process_failed(bot_with_failure("", "", std::nullopt)));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -28,6 +28,18 @@ result<node_answer<Answer>> ask(const bot_flags& flags, const admin::endpoint<Re
   return ask_node(flags.data, to, request);
 }
 
+/// For a request that selects a release. It is repeated while the node loads that release, which the node limits.
+template <class Request, class Answer>
+result<node_answer<Answer>> ask_until_loaded(const bot_flags& flags, const admin::endpoint<Request, Answer>& to,
+                                             const Request& request) {
+  auto answer = ask(flags, to, request);
+  while (!answer && answer.error().code == ec::behind)
+    answer = ask(flags, to, request);
+  if (!answer && answer.error().code == ec::unavailable)
+    answer.error().cause = error_cause::explained;
+  return answer;
+}
+
 /// Prints the answer as JSON or through `show`, and returns the exit code.
 template <class Answer, class Show>
 int print_answer(const result<node_answer<Answer>>& said, const common_flags& common, const Show& show) {

@@ -250,7 +250,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
 
   auto* back = named(subcommand("rollback", "Roll a bot back to an earlier release", "signet bot rollback greeter",
                                 [=, &call] { return rollback(*flags, call.flags); }));
-  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the one listed before the running one)")
+  back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the newest earlier one that loads)")
     ->option_text("N");
   signed_as(back);
   auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",

@@ -6,13 +6,13 @@
 #include "tools/cli/bots/bot_commands.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/bots/bot_program.hpp"
-#include "tools/cli/bots/bot_start_check.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <functional>
 #include <iostream>
+#include <set>
 #include <thread>
 
 namespace signet::cli {
@@ -42,26 +42,20 @@ result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common
   return owner_key{*cluster, std::move(*key)};
 }
 
-/// Sets the release of a bot. Each change has a step number, and is retried if this node has not applied the latest one
-/// yet. `content` returns what the owner signs for a step.
-template <class Request>
-result<node_answer<admin::bots::applied>>
-set_release(const bot_flags& flags, const admin::endpoint<Request, admin::bots::applied>& to, Request request,
-            const std::optional<owner_key>& owner,
-            const std::function<bytes(const cluster_id&, std::uint64_t)>& content) {
+/// Each change of a bot's release has a step number, and is retried if this node has not applied the latest one yet.
+template <class Attempt>
+auto retry_on_conflict(const Attempt& attempt) {
   for (int tries = 0;; ++tries, std::this_thread::sleep_for(100ms)) {
-    if (owner) {
-      const auto shown = ask(flags, admin::bots::show);
-      const auto step = (shown ? shown->step : 0) + 1;
-      request.owner = admin::bots::owner_signature{
-          .step = step,
-          .signer = owner->key.public_half().hex(),
-          .signature = owner->key.sign(label::deployment, content(owner->cluster, step)).hex()};
-    }
-    auto done = ask(flags, to, request);
+    auto done = attempt();
     if (done || done.error().code != ec::version_conflict || tries == 20)
       return done;
   }
+}
+
+admin::bots::owner_signature sign_step(const owner_key& owner, std::uint64_t step, bytes_view content) {
+  return {.step = step,
+          .signer = owner.key.public_half().hex(),
+          .signature = owner.key.sign(label::deployment, content).hex()};
 }
 
 /// Repeating a part is harmless, because programs are named by their content.
@@ -105,9 +99,59 @@ void warn_of_missing_kinds(const bot_flags& flags, const admin::bots::applied& d
         << flags.bot << "\n";
 }
 
-void print_how_to_choose_release(const bot_flags& flags) {
-  std::cout << "  next:  deploy a working program, or choose a release from signet bot releases " << flags.bot
-            << " and run: signet bot rollback " << flags.bot << " --release N\n";
+void warn_if_unchecked(const admin::bots::applied& done) {
+  if (!done.checked)
+    std::cerr << "signet: warning: this node runs an older version of Signet, and has not checked that the release "
+                 "loads; see signet bot tail\n";
+}
+
+/// For the error of a deployment or a rollback.
+int report_unchanged(error why, const bot_flags& flags, common_flags common) {
+  if (why.code != ec::unavailable)
+    return report(why, common);
+  if (std::exchange(common.json, false))
+    print({{"error", name(why.code)}, {"context", why.context}, {"checked", true}, {"trouble", why.context}});
+  why.context += "\nNothing was changed. Fix the cause, and deploy " + flags.bot + " again";
+  return report(why, common);
+}
+
+/// The newest release before `current` that is not among the `skipped`. 0 if there is none.
+result<std::uint64_t> find_earlier_release(const bot_flags& flags, std::uint64_t current,
+                                           const std::set<std::uint64_t>& skipped) {
+  return ask(flags, admin::bots::releases).map([&](const auto& releases) {
+    std::uint64_t newest = 0;
+    for (const auto& each : releases)
+      if (each.release < current && !skipped.contains(each.release))
+        newest = std::max(newest, each.release);
+    return newest;
+  });
+}
+
+/// Selects `flags.release`, or else the newest earlier release that loads.
+result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, const std::optional<owner_key>& owner,
+                                                    std::set<std::uint64_t>& skipped) {
+  const auto shown = ask(flags, admin::bots::show);
+  if (!shown)
+    return tl::make_unexpected(shown.error());
+  const auto step = shown->step + 1; // so that a choice from an outdated list is refused
+  for (;;) {
+    const auto target = flags.release != 0 ? flags.release : find_earlier_release(flags, shown->release, skipped);
+    if (!target)
+      return tl::make_unexpected(target.error());
+    if (*target == 0 && skipped.empty())
+      return fail(ec::not_found, "this is the first release of the bot; there is none before it");
+    if (*target == 0)
+      return fail_explained(ec::unavailable, "none of the earlier releases of " + flags.bot + " loads");
+    admin::bots::release_request request{.index = *target};
+    request.owner = owner
+                        ? sign_step(*owner, step, rollback_content(owner->cluster, flags.bot, step, log_index{*target}))
+                        : admin::bots::owner_signature{.step = step};
+    auto done = ask_until_loaded(flags, admin::bots::release, request);
+    if (done || done.error().code != ec::unavailable || flags.release != 0)
+      return done;
+    std::cerr << "signet: warning: release " << *target << " is skipped, because " << error_text(done.error()) << "\n";
+    skipped.insert(*target);
+  }
 }
 
 } // namespace
@@ -134,26 +178,28 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
   what.name = manifest->name;
   what.program = program;
   what.manifest = bots::to_text(*manifest);
-  const admin::bots::deploy_request request{
+  admin::bots::deploy_request request{
       .program = program.hex(), .manifest = what.manifest, .allow_network = flags.allow_network};
   const auto owner = find_owner(flags, common);
   if (!owner)
     return report(owner.error(), common);
   const auto submit = [&] {
-    return set_release(flags, admin::bots::deploy, request, *owner, [&](const cluster_id& cluster, std::uint64_t step) {
-      what.step = step;
-      return deployment_content(cluster, what);
-    });
+    if (const auto& signer = *owner) {
+      const auto shown = ask(flags, admin::bots::show);
+      what.step = (shown ? shown->step : 0) + 1;
+      request.owner = sign_step(*signer, what.step, deployment_content(signer->cluster, what));
+    }
+    return ask_until_loaded(flags, admin::bots::deploy, request);
   };
-  const auto before = ask(flags, admin::bots::show);
-  auto done = submit();
+  auto done = retry_on_conflict(submit);
   if (!done && done.error().code == ec::not_found) { // the cluster does not have this program yet
     if (auto sent = upload(flags, program, *file); !sent)
       return report(sent.error(), common);
-    done = submit();
+    done = retry_on_conflict(submit);
   }
   if (!done)
-    return report(done.error(), common);
+    return report_unchanged(done.error(), flags, common);
+  warn_if_unchecked(*done);
   warn_of_missing_kinds(flags, *done);
   if (const auto source = find_uncompiled_source(flags.file))
     std::cerr << "signet: warning: " << harmless(source->string())
@@ -161,7 +207,6 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
                  "Run npm run build, and deploy again\n";
   const auto release = done->release.value_or(0);
   const auto identity = harmless(done->bot.value_or(""));
-  const auto start = check_start(flags, release);
   const auto who = permalink::parse(identity);
   const auto where = home::find(common.home);
   const auto named_before = where.resolve(flags.bot);
@@ -176,52 +221,35 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
            {"identity", identity},
            {"release", release},
            {"program", program.hex()},
-           {"checked", start.is_checked},
-           {"trouble", start.trouble}});
-    return start.exit_code();
+           {"checked", done->checked.value_or(false)},
+           {"trouble", ""}});
+    return exit_good;
   }
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16)
-            << "\n  identity " << identity << "\n";
-  print_start_problem(flags, start);
-  if (start.trouble.empty())
-    std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot
-              << "\n";
-  else if (before && before->release != release && !has_process_failed(*before))
-    std::cout << "  to return to the release that ran before:  signet bot rollback " << flags.bot << " --release "
-              << before->release << "\n";
-  else if (before)
-    print_how_to_choose_release(flags);
-  return start.exit_code();
+            << "\n  identity " << identity << "\n  next:  signet send --as NAME --to " << alias
+            << " \"hello\"   signet bot tail " << flags.bot << "\n";
+  return exit_good;
 }
 
 int of_bots::rollback(bot_flags flags, const common_flags& common) {
   const auto owner = find_owner(flags, common);
   if (!owner)
     return report(owner.error(), common);
-  if (flags.release == 0 && *owner) // the signature covers the release number
-    if (const auto shown = ask(flags, admin::bots::show))
-      flags.release = shown->before;
-  const auto said = set_release(flags, admin::bots::release, {.index = flags.release}, *owner,
-                                [&](const cluster_id& cluster, std::uint64_t step) {
-                                  return rollback_content(cluster, flags.bot, step, log_index{flags.release});
-                                });
+  std::set<std::uint64_t> skipped;
+  const auto said = retry_on_conflict([&] { return roll_back(flags, *owner, skipped); });
   if (!said)
-    return report(said.error(), common);
+    return report_unchanged(said.error(), flags, common);
+  warn_if_unchecked(*said);
   warn_of_missing_kinds(flags, *said);
-  const auto release = said->release.value_or(0);
-  const auto start = check_start(flags, release);
   if (common.json) {
     auto result = said->raw;
-    result["checked"] = start.is_checked;
-    result["trouble"] = start.trouble;
+    result["checked"] = said->checked.value_or(false);
+    result["trouble"] = "";
     print(result);
-    return start.exit_code();
+  } else {
+    std::cout << flags.bot << " runs release " << said->release.value_or(0) << " again\n";
   }
-  std::cout << flags.bot << " runs release " << release << " again\n";
-  print_start_problem(flags, start);
-  if (!start.trouble.empty())
-    print_how_to_choose_release(flags);
-  return start.exit_code();
+  return exit_good;
 }
 
 int deploy_bot(const std::filesystem::path& data, const std::string& file, const std::string& as,

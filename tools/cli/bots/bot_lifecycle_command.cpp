@@ -47,12 +47,13 @@ int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
       return report(who.error(), common);
     request.user = who->hex();
   }
-  return of_bots::print_answer(of_bots::ask(flags.bot, admin::bots::move, request), common, [&](const auto& said) {
-    std::cout
-        << "invocations moved to release " << said.release << ": " << said.moved
-        << "\n  An invocation whose journal does not match that release becomes a dead letter: signet bot dead-letters "
-        << flags.bot.bot << "\n";
-  });
+  return of_bots::print_answer(of_bots::ask_until_loaded(flags.bot, admin::bots::move, request), common,
+                               [&](const auto& said) {
+                                 std::cout << "invocations moved to release " << said.release << ": " << said.moved
+                                           << "\n  An invocation whose journal does not match that release becomes a "
+                                              "dead letter: signet bot dead-letters "
+                                           << flags.bot.bot << "\n";
+                               });
 }
 
 void print_holdings(std::ostream& out, const admin::bots::stored_counts& holdings) {

@@ -1,6 +1,6 @@
 """Deploys another release of the counting bot and of the shop, and releases of the bank that make other calls. It may roll the bank back.
 
-The counting bot first gets a release that does not start. Its messages must wait for the next one.
+A release of the counting bot that does not load comes first, and must be refused.
 """
 import json
 import random
