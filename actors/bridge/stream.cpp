@@ -1,5 +1,6 @@
 #include "actors/bridge/stream.hpp"
 
+#include "messages/util/bounded_input.hpp"
 #include "storage/setup/secret_mode.hpp"
 
 #include <filesystem>
@@ -187,6 +188,8 @@ void tls_context::freed::operator()(ssl_ctx_st* gone) const { SSL_CTX_free(gone)
 result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& certificate, const std::string& key) {
   if (certificate.empty() || key.empty())
     return fail(ec::configuration, "a TLS listener needs listen.certificate and listen.key (PEM files)");
+  if (auto checked = check_pem_file_size(certificate).and_then([&] { return check_pem_file_size(key); }); !checked)
+    return tl::make_unexpected(checked.error());
   auto out = std::make_shared<tls_context>();
   out->native_.reset(SSL_CTX_new(TLS_server_method()));
   auto* context = out->native();

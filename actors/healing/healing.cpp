@@ -6,6 +6,7 @@
 #include "actors/supervision/service_manager.hpp"
 #include "messages/admin/cluster.hpp"
 #include "messages/seams.hpp"
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/json_input.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/lmdb/store_files.hpp"
@@ -264,8 +265,9 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
 }
 
 std::vector<admin::store_repair> healings_of(const fs::path& data) {
-  std::ifstream in(data / "healed");
-  return read_json_text<std::vector<admin::store_repair>>(std::string{std::istreambuf_iterator<char>{in}, {}});
+  constexpr std::size_t note_bytes_max = 16 << 20;
+  const auto note = read_file(data / "healed", note_bytes_max).value_or(bytes{});
+  return read_json_text<std::vector<admin::store_repair>>(as_text(note));
 }
 
 } // namespace signet

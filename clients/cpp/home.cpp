@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fcntl.h>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -128,22 +127,6 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
 
 result<bytes> read_saved_text(const fs::path& file, std::size_t bytes_max) {
   return read_file(file, 2 * bytes_max).map([](const bytes& saved) { return to_bytes(as_utf8(saved).view()); });
-}
-
-result<bytes> read_file(const fs::path& file, std::size_t bytes_max) {
-  if (std::error_code ignored; fs::is_directory(file, ignored))
-    return fail(ec::configuration, file.string() + " is a directory; name a file");
-  std::ifstream in(file, std::ios::binary | std::ios::ate);
-  if (const int why = errno; !in)
-    return why == ENOENT || why == ENOTDIR ? fail(ec::not_found, file.string()) : fail_with_errno(file.string(), why);
-  const auto size = static_cast<std::size_t>(in.tellg());
-  if (size > bytes_max)
-    return fail(ec::too_large, file.string() + ", at most " + std::to_string(bytes_max) + " bytes");
-  bytes out(size);
-  in.seekg(0);
-  if (size > 0 && !in.read(reinterpret_cast<char*>(out.data()), static_cast<std::streamsize>(size)))
-    return fail(ec::io, "cannot read " + file.string());
-  return out;
 }
 
 home home::find(const std::string& flag) {

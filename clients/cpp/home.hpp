@@ -12,6 +12,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
+#include "messages/util/bounded_input.hpp"
 
 #include <filesystem>
 #include <map>
@@ -143,8 +144,7 @@ private:
 status check_same_user(const std::filesystem::path& path);
 /// Whole files: temporary file, fsync, rename, fsync of the directory.
 status write_file(const std::filesystem::path& file, bytes_view content, bool replace);
-result<bytes> read_file(const std::filesystem::path& file, std::size_t bytes_max);
-/// The same for text that a person has saved: as UTF-8.
+/// Like read_file, for text that a person has saved: as UTF-8. It guesses the encoding, so it is not for secrets.
 result<bytes> read_saved_text(const std::filesystem::path& file, std::size_t bytes_max);
 
 } // namespace signet::client_core

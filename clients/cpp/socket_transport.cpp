@@ -1,5 +1,6 @@
 #include "clients/cpp/socket_transport.hpp"
 
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/descriptor.hpp"
 
 #include <filesystem>
@@ -117,6 +118,8 @@ result<std::shared_ptr<SSL_CTX>> load_authorities(const std::string& ca_file) {
   auto& known = loaded[{ca_file, std::filesystem::last_write_time(ca_file, reported_below)}];
   if (auto shared = known.lock())
     return shared;
+  if (auto checked = check_pem_file_size(ca_file); !checked)
+    return tl::make_unexpected(checked.error());
   ERR_clear_error();
   std::shared_ptr<SSL_CTX> out{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   if (!out || (ca_file.empty() ? SSL_CTX_set_default_verify_paths(out.get())

@@ -1,7 +1,6 @@
 #include "clients/cpp/unsent.hpp"
 #include "messages/util/json_input.hpp"
 
-#include <fstream>
 #include <nlohmann/json.hpp>
 
 namespace signet::client_core {
@@ -9,11 +8,11 @@ namespace {
 
 /// Lanes are replaced whole, so they can be read without their lock, which a running `signet send` holds.
 std::optional<link> find_sent_at(const own_identity& who, log_index index) {
+  constexpr std::size_t lane_bytes_max = 256 << 20;
   std::vector<std::optional<link>> found;
   std::error_code no_lanes;
   for (const auto& file : std::filesystem::directory_iterator{who.directory / "lanes", no_lanes}) {
-    std::ifstream in{file.path()};
-    const auto lane = parse_json(std::string{std::istreambuf_iterator<char>{in}, {}});
+    const auto lane = parse_json(as_text(read_file(file.path(), lane_bytes_max).value_or(bytes{})));
     for (const auto& each : lane.is_object() ? lane.value("taken", nlohmann::json::array()) : nlohmann::json::array())
       if (each.is_object() && each.value("index", std::uint64_t{0}) == value(index))
         found.push_back(link::parse(each.value("link", "")));

@@ -19,7 +19,7 @@ struct backup_contents {
 };
 
 status add_file(backup_contents& to, const gateway_home& from, const fs::path& file) {
-  return client_core::read_file(file, backup_bytes_max).map([&](const bytes& content) {
+  return read_file(file, backup_bytes_max).map([&](const bytes& content) {
     to.files[file.lexically_relative(from.directory()).string()] = to_base64url(content);
   });
 }
@@ -105,8 +105,7 @@ void prepare_accounts(const gateway_home& into, const std::map<account_id, std::
 }
 
 result<backup_contents> open_backup(const std::string& source, const operator_key& with) {
-  const auto raw =
-      storage::is_backup_target(source) ? read_newest_backup(source) : client_core::read_file(source, backup_bytes_max);
+  const auto raw = storage::is_backup_target(source) ? read_newest_backup(source) : read_file(source, backup_bytes_max);
   const auto plain = raw.and_then(
       [&](const bytes& document) { return storage::decrypt_document(backup_kind, document, with, source); });
   if (!plain && plain.error().code == ec::malformed)
@@ -119,7 +118,7 @@ status check_restorable(const gateway_home& into, const backup_contents& backup)
     const fs::path path{name};
     if (path.is_absolute() || path != path.lexically_normal() || *path.begin() == ".." || !from_base64url(content))
       return fail(ec::corrupt, "the backup holds an invalid file");
-    const auto here = client_core::read_file(into.directory() / path, backup_bytes_max);
+    const auto here = read_file(into.directory() / path, backup_bytes_max);
     if (path.filename() == "v1" && here && to_base64url(*here) != content)
       return fail(ec::already_exists, "another identity is in " + (into.directory() / path).parent_path().string() +
                                           "; restore into another --home");
@@ -170,7 +169,7 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
   for (const auto& [name, encoded] : backup->files) {
     new_file each{into.directory() / name, from_base64url(encoded).value()};
     const bool is_account = each.path.parent_path() == into.accounts();
-    const auto here = client_core::read_file(each.path, backup_bytes_max);
+    const auto here = read_file(each.path, backup_bytes_max);
     const bool is_new = !here && here.error().code == ec::not_found;
     if (!is_new && (!here || *here != each.content))
       outcome.kept.push_back(each.path.string());

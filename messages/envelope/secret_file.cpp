@@ -1,5 +1,6 @@
 #include "messages/envelope/secret_file.hpp"
 
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/descriptor.hpp"
 #include "messages/util/hooks.hpp"
 
@@ -28,18 +29,6 @@ bool write_all(int fd, bytes_view content) {
     content = content.subspan(static_cast<std::size_t>(done));
   }
   return true;
-}
-std::size_t read_some(int fd, std::span<std::uint8_t> out) {
-  std::size_t got = 0;
-  while (got < out.size()) {
-    const auto done = ::read(fd, out.data() + got, out.size() - got);
-    if (done < 0 && errno == EINTR)
-      continue;
-    if (done <= 0)
-      break;
-    got += static_cast<std::size_t>(done);
-  }
-  return got;
 }
 
 /// rename() that never overwrites. 0, or errno.
@@ -79,10 +68,12 @@ result<secret_bytes> read_secret_file(const std::filesystem::path& file, std::si
   // Locked memory is expensive, so it is sized for the file. Some virtual file systems report a size of 0.
   const auto size_max = about.st_size > 0 ? std::min(bytes_max, static_cast<std::size_t>(about.st_size) + 1'024) : bytes_max;
   secret_bytes content{size_max + 1};
-  const auto size = read_some(in.get(), content.span());
-  if (size > size_max)
-    return fail(ec::malformed, file.string() + " is too long for a key file");
-  return secret_bytes::copy_of(content.view().first(size));
+  const auto size = read_into(in.get(), file.string(), content.span());
+  if (!size)
+    return tl::make_unexpected(size.error());
+  if (*size > size_max)
+    return fail(ec::malformed, file.string() + " is too long for a key file; the limit is " + std::to_string(bytes_max) + " bytes");
+  return secret_bytes::copy_of(content.view().first(*size));
 }
 
 status write_secret_file(const std::filesystem::path& file, bytes_view content, standing_file other) {

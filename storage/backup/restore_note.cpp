@@ -1,9 +1,8 @@
 #include "storage/backup/restore_note.hpp"
 
 #include "messages/envelope/secret_file.hpp"
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/sync_directory.hpp"
-
-#include <fstream>
 
 namespace signet::storage {
 
@@ -15,8 +14,9 @@ result<std::optional<erasure_list>> read_restore_note(const std::filesystem::pat
   const auto file = data / restore_note_name;
   if (std::error_code failed; !std::filesystem::exists(file, failed))
     return std::nullopt;
-  std::ifstream in{file};
-  auto note = read_erasure_list(std::string{std::istreambuf_iterator<char>{in}, {}});
+  constexpr std::size_t note_bytes_max = 1 << 30;
+  auto note =
+      read_file(file, note_bytes_max).and_then([](const bytes& text) { return read_erasure_list(as_text(text)); });
   if (!note)
     return fail(ec::corrupt,
                 "cannot read " + file.string() + ": " + note.error().context + ". Restore the backup again");

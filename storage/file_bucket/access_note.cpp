@@ -1,9 +1,9 @@
 #include "storage/file_bucket/access_note.hpp"
 
 #include "messages/envelope/secret_file.hpp"
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/json_input.hpp"
 
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <unistd.h>
 
@@ -30,8 +30,8 @@ status write_access_note(const std::filesystem::path& data, const s3::access& ho
 }
 
 s3::variables variables_for_files(const std::filesystem::path& data) {
-  std::ifstream in{data / access_note_name};
-  const auto note = parse_json<nlohmann::json>(std::string{std::istreambuf_iterator<char>{in}, {}});
+  constexpr std::size_t note_bytes_max = 1 << 20;
+  const auto note = parse_json(as_text(read_file(data / access_note_name, note_bytes_max).value_or(bytes{})));
   s3::variables out;
   if (note.is_object())
     for (const auto& each : note.items())

@@ -1,5 +1,6 @@
 #include "storage/s3/access.hpp"
 
+#include "messages/util/bounded_input.hpp"
 #include "storage/s3/credentials.hpp"
 
 #include <algorithm>
@@ -78,6 +79,8 @@ result<access> read_access(const variables& from, std::string_view bucket) {
     return fail(ec::configuration, "the S3 addressing style must be path or virtual, not \"" + addressing + "\"");
   out.virtual_hosted = addressing == "virtual";
   out.ca_file = first_set(from, {"AWS_CA_BUNDLE"});
+  if (auto checked = check_pem_file_size(out.ca_file); !checked)
+    return tl::make_unexpected(checked.error());
   out.fixed = {first_set(from, {"AWS_ACCESS_KEY_ID"}), first_set(from, {"AWS_SECRET_ACCESS_KEY"}),
                first_set(from, {"AWS_SESSION_TOKEN"})};
   out.profile = first_set(from, {"AWS_PROFILE"}, "default");

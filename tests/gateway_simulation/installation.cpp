@@ -78,7 +78,7 @@ void installation::damage_row() {
   const auto& [table_name, stored] = rows.at(loop.below(rows.size()));
   loop.trace("a row of " + table_name + " is damaged");
   const auto path = access_.home.store() / "data.mdb";
-  auto file = client_core::read_file(path, 1 << 30).value();
+  auto file = read_file(path, 1 << 30).value();
   const auto offset = stored.size() - 1 - loop.below(value_bytes);
   for (auto at = as_text(file).find(stored); at != std::string_view::npos; at = as_text(file).find(stored, at + 1))
     file.at(at + offset) ^= 1;

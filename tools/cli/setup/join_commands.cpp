@@ -162,7 +162,12 @@ status store_shared_files(const node_settings& settings, const join_answer& answ
 }
 
 result<join_token> read_token(const std::string& given) {
-  std::string text = given == "-" ? std::string{std::istreambuf_iterator<char>{std::cin}, {}} : given;
+  constexpr std::size_t input_bytes_max = 65'536;
+  const auto input =
+      given == "-" ? read_to_end(STDIN_FILENO, "standard input", input_bytes_max) : to_bytes(as_bytes(given));
+  if (!input)
+    return tl::make_unexpected(input.error());
+  std::string text{as_text(*input)};
   // A terminal may have wrapped it, and an editor may have added a byte order mark.
   std::erase_if(text, [](unsigned char c) { return c <= ' ' || c > '~'; });
   return join_token::parse(text);
