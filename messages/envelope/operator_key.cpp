@@ -39,12 +39,18 @@ result<operator_key> operator_key::from_text(bytes_view text) {
 }
 
 void operator_key::also_try(bytes_view spelling) {
+  if (spelling.size() < passphrase_bytes_min)  // it cannot have locked anything
+    return;
   const auto is_same = [&](const secret_bytes& known) { return std::ranges::equal(known.view(), spelling); };
   if (!as_text(spelling).starts_with(key_file_head) && !(passphrase_ && is_same(*passphrase_)) && std::ranges::none_of(spellings_, is_same))
     spellings_.push_back(secret_bytes::copy_of(spelling));
 }
 
+status operator_key::check_can_lock() const { return forbidden_.empty() ? status{} : fail(ec::configuration, forbidden_); }
+
 result<std::string> operator_key::lock(const data_key& what, random_source& random) const {
+  if (auto allowed = check_can_lock(); !allowed)
+    return tl::make_unexpected(allowed.error());
   if (key_)
     return std::string{by_key} + to_hex(key_->encrypt(as_bytes(lock_head), what.raw(), random));
   const auto locked = lock_secret(*passphrase_, what.raw(), random);
@@ -52,6 +58,15 @@ result<std::string> operator_key::lock(const data_key& what, random_source& rand
 }
 
 result<data_key> operator_key::unlock(std::string_view lock) const {
+  auto opened = open_lock(lock);
+  if (!opened && opened.error().code == ec::configuration && !forbidden_.empty())
+    return fail(opened.error(), opened.error().context + "; " + forbidden_);
+  if (opened && on_outdated_lock_ && (!forbidden_.empty() || is_key_file() != lock.starts_with(by_key)))
+    on_outdated_lock_();
+  return opened;
+}
+
+result<data_key> operator_key::open_lock(std::string_view lock) const {
   const bool wants_key = lock.starts_with(by_key);
   const auto box = wants_key || lock.starts_with(by_passphrase) ? from_hex(lock.substr((wants_key ? by_key : by_passphrase).size()))
                                                                 : std::nullopt;

@@ -10,6 +10,7 @@
 #include "messages/errors.hpp"
 
 #include <filesystem>
+#include <functional>
 
 namespace signet {
 
@@ -22,18 +23,29 @@ public:
 
   /// Another spelling of it, which unlock() tries as a passphrase when this one does not fit. Each costs as much as a guess.
   void also_try(bytes_view spelling);
-  /// A lock is one line of text, without its end. Errors of lock_secret.
+  /// For a key that its file may not have meant. It then only opens locks.
+  void forbid_locking(std::string why) { forbidden_ = std::move(why); }
+  /// Called whenever it opens a lock that it would not make: that of a passphrase although it is a key file, or any
+  /// while locking is forbidden.
+  void on_outdated_lock(std::function<void()> handler) { on_outdated_lock_ = std::move(handler); }
+  bool is_key_file() const { return key_.has_value(); }
+  /// configuration: locking is forbidden.
+  status check_can_lock() const;
+  /// A lock is one line of text, without its end. Errors of check_can_lock and lock_secret.
   result<std::string> lock(const data_key& what, random_source& random) const;
   /// configuration: locked by another one. malformed: no lock, or of a newer kind. overloaded.
   result<data_key> unlock(std::string_view lock) const;
 
 private:
+  result<data_key> open_lock(std::string_view lock) const;
   explicit operator_key(data_key key) : key_{std::move(key)} {}
   explicit operator_key(secret_bytes passphrase) : passphrase_{std::move(passphrase)} {}
   /// One of both.
   std::optional<data_key> key_;
   std::optional<secret_bytes> passphrase_;
   std::vector<secret_bytes> spellings_;
+  std::string forbidden_;
+  std::function<void()> on_outdated_lock_;
 };
 
 } // namespace signet

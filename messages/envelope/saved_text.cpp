@@ -1,6 +1,7 @@
 #include "messages/envelope/saved_text.hpp"
 
 #include <algorithm>
+#include <optional>
 
 #include <iconv.h>
 #include <uninorm.h>
@@ -10,7 +11,6 @@ namespace signet {
 namespace {
 
 constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
-constexpr std::size_t first_line_bytes_max = 1'024;
 
 std::optional<secret_bytes> recode(bytes_view text, const char* from, const char* to) {
   const auto recoder = ::iconv_open(to, from);
@@ -35,16 +35,7 @@ const char* kind_of_utf16(bytes_view saved) {
 }
 
 bytes_view first_line(bytes_view text) {
-  return text.first(std::min({as_text(text).find('\n'), text.size(), first_line_bytes_max}));
-}
-
-secret_bytes composed(bytes_view words) {
-  secret_bytes room{3 * words.size() + 1}; // NFC never takes more
-  auto size = room.view().size();
-  const bool good =
-      ::u8_check(words.data(), words.size()) == nullptr &&
-      ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
-  return secret_bytes::copy_of(good ? room.view().first(size) : words);
+  return text.first(std::min({as_text(text).find('\n'), text.size(), passphrase_bytes_max}));
 }
 
 secret_bytes between(std::string_view before, bytes_view words, std::string_view behind) {
@@ -57,6 +48,23 @@ secret_bytes between(std::string_view before, bytes_view words, std::string_view
 
 } // namespace
 
+bool is_utf8_text(bytes_view saved) {
+  return ::u8_check(saved.data(), saved.size()) == nullptr && std::ranges::count(saved, 0) == 0;
+}
+
+bytes_view without_utf8_mark(bytes_view saved) {
+  return saved.subspan(as_text(saved).starts_with(utf8_mark) ? utf8_mark.size() : 0);
+}
+
+secret_bytes with_composed_accents(bytes_view words) {
+  secret_bytes room{3 * words.size() + 1}; // NFC never takes more
+  auto size = room.view().size();
+  const bool good =
+      ::u8_check(words.data(), words.size()) == nullptr &&
+      ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
+  return secret_bytes::copy_of(good ? room.view().first(size) : words);
+}
+
 bool is_marked_utf16(bytes_view saved) {
   return as_text(saved).starts_with("\xFF\xFE") || as_text(saved).starts_with("\xFE\xFF");
 }
@@ -68,7 +76,7 @@ secret_bytes as_utf8(bytes_view saved) {
   else if (::u8_check(saved.data(), saved.size()) != nullptr)
     recoded = recode(saved, "CP1252", "UTF-8");
   const auto text = recoded ? recoded->view() : saved;
-  return secret_bytes::copy_of(text.subspan(as_text(text).starts_with(utf8_mark) ? utf8_mark.size() : 0));
+  return secret_bytes::copy_of(without_utf8_mark(text));
 }
 
 std::string with_unix_line_ends(std::string_view text) {
@@ -95,22 +103,21 @@ bool has_utf8_sequence(bytes_view saved) {
   return false;
 }
 
-result<operator_key> operator_key_in(bytes_view saved) {
-  const auto text = as_utf8(saved);
+std::vector<secret_bytes> first_line_spellings(bytes_view saved) {
+  const auto text =
+      as_utf8(is_marked_utf16(saved) ? saved.first(std::min(saved.size(), passphrase_bytes_max)) : first_line(saved));
   const auto line = first_line(text.view());
-  const auto words = composed(line.first(as_text(line).find_last_not_of(" \t\r") + 1));
-  auto key = operator_key::from_text(words.view());
-  if (!key)
-    return key;
-  key->also_try(first_line(saved));
-  key->also_try(between("", words.view(), "\r").view());
+  const auto words = with_composed_accents(line.first(as_text(line).find_last_not_of(" \t\r") + 1));
+  std::vector<secret_bytes> out;
+  out.push_back(secret_bytes::copy_of(words.view()));
+  out.push_back(secret_bytes::copy_of(first_line(saved)));
+  out.push_back(between("", words.view(), "\r"));
   for (const auto* end : {"\r", ""}) {
-    const auto marked = between(utf8_mark, words.view(), end);
-    key->also_try(marked.view());
-    if (const auto wide = recode(marked.view(), "UTF-8", "UTF-16LE"))
-      key->also_try(wide->view());
+    out.push_back(between(utf8_mark, words.view(), end));
+    if (auto wide = recode(out.back().view(), "UTF-8", "UTF-16LE"))
+      out.push_back(std::move(*wide));
   }
-  return key;
+  return out;
 }
 
 } // namespace signet

@@ -1,11 +1,10 @@
 #include "storage/s3/credentials.hpp"
 
 #include "messages/envelope/saved_text.hpp"
+#include "messages/util/bounded_input.hpp"
 #include "storage/s3/credential_process.hpp"
 
 #include <algorithm>
-#include <cstring>
-#include <fstream>
 #include <sstream>
 
 namespace signet::storage::s3 {
@@ -23,15 +22,14 @@ bool is_section_of(const std::string& line, const std::string& profile) {
 
 result<variables> read_profile(const std::string& file, const std::string& profile) {
   constexpr std::size_t file_bytes_max = 4 << 20;
-  std::ifstream in{file};
-  if (!in)
-    return fail(ec::configuration, "cannot read the credentials file " + file + ": " + std::strerror(errno));
-  std::string text;
-  for (std::array<char, 4'096> piece{}; in && text.size() <= file_bytes_max;)
-    text.append(piece.data(), static_cast<std::size_t>(in.read(piece.data(), piece.size()).gcount()));
-  if (in)
-    return fail(ec::configuration, "the credentials file " + file + " is larger than 4 MiB; name another file");
-  return parse_profile(with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view())), profile);
+  const auto saved = read_file(file, file_bytes_max);
+  if (!saved)
+    return fail(ec::configuration,
+                "cannot read the credentials file " + file + ": " +
+                    (saved.error().code == ec::not_found ? "No such file or directory" : saved.error().context));
+  if (!is_utf8_text(*saved))
+    return fail(ec::malformed, "the credentials file " + file + " is not UTF-8 text; save it as UTF-8");
+  return parse_profile(with_unix_line_ends(as_text(without_utf8_mark(*saved))), profile);
 }
 
 } // namespace
@@ -74,12 +72,17 @@ variables parse_profile(std::string_view text, const std::string& profile) {
 
 bool has_credentials(const std::string& file, const std::string& profile) {
   const auto keys = read_profile(file, profile);
-  return keys && (keys->contains("aws_access_key_id") || keys->contains("credential_process"));
+  if (!keys) // a file in another encoding is reported, and not replaced by other credentials
+    return keys.error().code == ec::malformed;
+  return keys->contains("aws_access_key_id") || keys->contains("credential_process");
 }
 
 result<credentials> read_credentials(const std::string& file, const std::string& profile) {
   const auto source = "section [" + profile + "] of " + file;
-  return read_profile(file, profile).and_then([&](variables keys) -> result<credentials> {
+  auto section = read_profile(file, profile);
+  if (!section)
+    return fail(ec::configuration, section.error().context);
+  return section.and_then([&](variables keys) -> result<credentials> {
     const auto& key_id = keys["aws_access_key_id"];
     if (key_id.empty() && keys.contains("credential_process"))
       return run_credential_process(keys["credential_process"], "the credential_process in " + source);

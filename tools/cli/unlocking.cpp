@@ -1,11 +1,13 @@
 #include "tools/cli/unlocking.hpp"
 
+#include "messages/envelope/key_file.hpp"
+#include "messages/util/bounded_input.hpp"
 #include "messages/util/descriptor.hpp"
 #include "storage/metadata/running_writer.hpp"
 #include "storage/setup/encryption.hpp"
-#include "messages/envelope/saved_text.hpp"
 #include "storage/setup/secret_mode.hpp"
 #include "storage/tables/tables.hpp"
+#include "tools/cli/client_library.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -13,6 +15,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <iostream>
+#include <mutex>
 #include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
@@ -20,23 +23,19 @@
 namespace signet::cli {
 namespace {
 
-constexpr std::size_t line_bytes_max = 1'024;
-
-/// One line, or as much of it as fits.
-result<secret_bytes> read_line(int from) {
-  secret_bytes line{line_bytes_max};
+/// All of the input, or more than a key file may have. A terminal gives one line.
+result<secret_bytes> read_key_input(int from, const std::string& name) {
+  secret_bytes input{key_file_bytes_max + 1};
+  const bool is_typed = ::isatty(from) != 0;
   std::size_t size = 0;
-  while (size < line_bytes_max) {
-    const auto got = ::read(from, line.span().data() + size, 1);
-    if (got < 0 && errno == EINTR)
-      continue;
-    if (got < 0)
-      return fail(ec::io, std::string("cannot read the passphrase: ") + std::strerror(errno));
-    if (got == 0 || (line.span()[size] == '\n' && !is_marked_utf16(line.view().first(size))))
-      break;
-    ++size;
+  for (bool goes_on = true; goes_on;) {
+    const auto more = read_into(from, name, input.span().subspan(size, is_typed ? 1 : std::dynamic_extent));
+    if (!more)
+      return tl::make_unexpected(more.error());
+    size += *more;
+    goes_on = is_typed && *more > 0 && size < input.view().size() && input.view()[size - 1] != '\n';
   }
-  return secret_bytes::copy_of(line.view().first(size));
+  return secret_bytes::copy_of(input.view().first(size));
 }
 
 result<secret_bytes> ask_on_terminal(const std::string& question) {
@@ -47,7 +46,7 @@ result<secret_bytes> ask_on_terminal(const std::string& question) {
   silent.c_lflag &= ~static_cast<tcflag_t>(ECHO);
   std::cerr << question << ": " << std::flush;
   ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
-  auto line = read_line(STDIN_FILENO);
+  auto line = read_key_input(STDIN_FILENO, "the passphrase");
   ::tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
   std::cerr << "\n";
   return line;
@@ -62,7 +61,7 @@ result<secret_bytes> read_from(const std::string& file) {
     return fail(ec::configuration, file + " is a directory; name the file that holds the key or the passphrase");
   if (S_ISREG(about.st_mode) && is_secret_exposed(file, static_cast<std::filesystem::perms>(about.st_mode & 0777U)))
     return fail(ec::configuration, "other users can read the key or passphrase; run: chmod 600 " + file);
-  return read_line(in.get());
+  return read_key_input(in.get(), file);
 }
 
 } // namespace
@@ -86,8 +85,13 @@ result<operator_key> read_operator_key(const std::string& file, const std::strin
     if (!std::ranges::equal(line->view(), again->view()))
       return fail(ec::configuration, "the passphrases do not match; try again");
   }
-  auto key = operator_key_in(line->view());
-  return key ? std::move(key) : fail(ec::configuration, file + ": " + key.error().context);
+  const auto warn_once = [warned = std::make_shared<std::once_flag>()](const std::string& text) {
+    std::call_once(*warned, [&] { print_warning("warning: " + text); });
+  };
+  auto key = operator_key_in(line->view(), file == "-" ? "the typed passphrase" : file, warn_once);
+  if (!key)
+    return fail(ec::configuration, key.error().context);
+  return (fresh ? key->check_can_lock() : status{}).map([&] { return std::move(*key); });
 }
 
 result<unlocked_data> unlock_data(const std::filesystem::path& data, const common_flags& flags) {

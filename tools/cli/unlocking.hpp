@@ -13,7 +13,8 @@ namespace signet::cli {
 
 /// The flag, else the variable that overrides storage.key_file; empty: neither.
 std::string key_file_of(const common_flags& flags);
-/// A key file, or one whose first line is a passphrase. "-": asks on the terminal, as `what`, and once more when it is a `fresh` one.
+/// A key file or a passphrase file (key_file.hpp). "-": asks on the terminal, as `what`. A `fresh` one will lock new data, so it is asked for
+/// twice, and a file is refused at once if it cannot lock.
 result<operator_key> read_operator_key(const std::string& file, const std::string& what, bool fresh = false);
 
 /// The key of a data directory, and what has opened it; nothing: it is not encrypted.

@@ -83,8 +83,8 @@ class Credentials(FileBucketCase):
             + "; aws_access_key_id = old\ns3 =\n  aws_access_key_id = nested\n[other]\naws_access_key_id = other\n",
             "# a comment\n" * 10_000 + plain,
         ):
-            for encoding in "utf-8-sig", "utf-16":
-                self.assertEqual(self.list_with("credentials", text, encoding).stderr, "", text[-200:])
+            self.assertEqual(self.list_with("credentials", text, "utf-8-sig").stderr, "", text[-200:])
+        self.assert_refused(self.list_with("credentials", plain, "utf-16"), 73, "save it as UTF-8")
         self.assert_refused(self.list_with("credentials", "[default]\nrole_arn = x\n"), 73, "use credential_process")
 
     def list_with_process(self, lifetime_s=900, code=0, **fields):

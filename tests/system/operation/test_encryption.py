@@ -188,6 +188,23 @@ class Encryption(unittest.TestCase):
         node.start()
         self.assertEqual(node.node_key, node_key)
 
+    def test_a_store_that_a_comment_has_locked_starts_and_gets_the_real_key(self):
+        node = self.make(encrypted=True)
+        key = self.key.read_text()
+        self.key.write_text("#the-disk-key\n")  # all that release 0.4.0 has read of the files below
+        node.start()
+        self.assertEqual(node.stop(), 0)
+        self.key.write_text("#the-disk-key\ncorrect horse battery\n")
+        node.start()
+        self.assertRegex(node.words(), "disk.key has several lines.*change-key")
+        self.refused(node, 73, "disk.key has several lines", "backup", "new.backup", "--data", node.data)
+        self.assertEqual(list(node.directory.glob("*new.backup*")), [])
+        self.key.write_text("#the-disk-key\n" + key)
+        changed = node.signet("encryption", "change-key", "--data", node.data, "--new-key-file", self.key)
+        self.assertIn("encrypted with the first line", changed.stderr)
+        self.key.write_text(key)
+        self.assertEqual((node.stop(), node.verify()), (0, "verify OK"))
+
     def test_a_backup_of_an_encrypted_node_becomes_an_encrypted_node(self):
         node = self.make(encrypted=True)
         node.start()

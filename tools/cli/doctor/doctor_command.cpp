@@ -80,7 +80,7 @@ void add_bucket_findings(const bucket_user& node, const doctor_flags& flags, std
   const auto& file = settings.backup.passphrase_file;
   if (settings.backup.location.empty() || file.empty() || file.starts_with("/run/credentials/"))
     return;
-  if (const auto key = read_operator_key(file, "passphrase of the backups"); !key)
+  if (const auto key = read_operator_key(file, "passphrase of the backups", true); !key)
     found.push_back({severity::problem, "backup", "backup.passphrase_file: " + key.error().context});
 }
 

@@ -54,7 +54,7 @@ std::string stores_aside(const fs::path& data) {
 
 int encrypt(const encryption_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
-  const auto with = read_operator_key(key_file_of(common), "passphrase of " + flags.data, true);
+  const auto with = read_operator_key(key_file_of(common), "passphrase of " + flags.data, !holds_data_key(flags.data));
   if (!with)
     return report(with.error(), common);
   if (auto encrypted = encrypt_data(options_of(flags, common), *with); !encrypted)

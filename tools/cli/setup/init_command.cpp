@@ -86,7 +86,7 @@ result<std::optional<storage::s3::access>> find_bucket_access(const init_flags& 
 
 status make_recovery_key(const fs::path& file) {
   if (fs::exists(file))
-    return read_operator_key(file, "recovery secret").map([](const auto&) {});
+    return read_operator_key(file, "recovery secret", true).map([](const auto&) {});
   std::error_code reported_by_the_write;
   fs::create_directories(file.parent_path(), reported_by_the_write);
   return operator_key::make_key_file(file, system_random()).and_then([&] { return share_with_service(file); });
