@@ -30,6 +30,22 @@ else
     console.log(JSON.stringify({ id, send: [{ text: shout(message.text) }] }))
   }
 """
+IGNORE_FILES = (
+    "**/*.pem",
+    "*.pem\n!a/key.pem\n!/b",
+    "/key.pem\nb/",
+    "a/**\n!a/b/",
+    "a/**/key.pem",
+    "a/*/key.pem\n**/b/c",
+    "a/\n!a/key.pem",
+    "*\n!*/\n!*.txt",
+    "**/\n",
+    "a**m\nk?y.p[a-e]m\n/[!a]",
+    "\\#x\n\\!x\n\\[x]\n# key.pem",
+    "\ufeffkey.pem  \r\nx\\ \r\n",
+    "[[:upper:]]*\n[]!]x\nlink/\n***/c",
+)
+IGNORE_TREE = ("key.pem", "b", "X.txt", "#x", "!x", "[x]", "x ", "a/key.pem", "a/x.txt", "a/b/key.pem", "a/b/c/key.pem")
 
 
 class WithProject(Sandboxed):
@@ -79,14 +95,34 @@ class Packing(WithProject):
     def test_equal_contents_are_one_program_without_hidden_or_ignored_files_or_keys(self) -> None:
         files = {"bot": EVALUATOR, "data/a": "1", "data/.b": "2"}
         left_out = dict.fromkeys((".env", "data/__pycache__/a.pyc", "data/a.log", "data/raw/a"), "x")
+        left_out |= dict.fromkeys(("data/.env", "data/.env.local", "data/prod.env"), "x")
         plain = self.write(files, "plain")
-        cluttered = self.write({**left_out, **dict(reversed(files.items())), ".signetignore": "*.log\ndata/raw/\n"})
+        cluttered = self.write(
+            {**left_out, **dict(reversed(files.items())), ".signetignore": "*.log\ndata/raw/\n!.env"}
+        )
         self.signet("id", "new", "alice", "--home", cluttered / "home")
         shutil.copytree(self.node.data, cluttered / "store", ignore=shutil.ignore_patterns("*.sock"))
         for project in (plain, cluttered):
             (project / "bot").chmod(0o755)
         self.assertEqual(self.deploy(plain), self.deploy(cluttered))
         self.assertEqual(self.answer(LIST_FILES), ".command bot data data/.b data/a")
+
+    @unittest.skipUnless(shutil.which("git"), "needs git")
+    def test_ignore_files_leave_out_what_git_ignores(self) -> None:
+        files = {f"{n}/{name}": "" for n in range(len(IGNORE_FILES)) for name in IGNORE_TREE}
+        rules = {f"{n}/": text for n, text in enumerate(IGNORE_FILES)} | {"": "x.txt", "1/a/b/": "!/key.pem"}
+        for tool in "signet", "git":
+            project = self.write(files | {f"{at}.{tool}ignore": text for at, text in rules.items()}, tool)
+            (project / f"{len(IGNORE_FILES) - 1}/link").symlink_to("a")
+        paths = [str(each.relative_to(project)) for each in project.rglob("*") if each.name != ".gitignore"]
+        git = "git", "-C", project, "-c", "core.excludesFile=/dev/null"
+        subprocess.run([*git, "init", "--quiet"], check=True)
+        ignored = subprocess.check_output([*git, "check-ignore", "--stdin", "-z"], input="\0".join(paths), text=True)
+        self.write({"bot": EVALUATOR}, "signet").joinpath("bot").chmod(0o755)
+        self.deploy(self.here / "signet")
+        deployed = self.answer("import glob; answer = '|'.join(glob.glob('[0-9]*/**', recursive=True)) + '|'")
+        deployed = {each.rstrip("/") for each in deployed.split("|") if each and "/link/" not in each}
+        self.assertEqual(deployed, set(paths) - set(ignored.split("\0")))
 
     def test_a_directory_that_cannot_be_deployed_is_refused_with_the_reason(self) -> None:
         def refusal(project: pathlib.Path) -> str:
@@ -103,6 +139,10 @@ class Packing(WithProject):
             script.chmod(0o755)
             self.assertIn(cause, refusal(script).split("/bot ")[1])
             self.assertIn(cause, refusal(script.parent).split("/bot ")[1])
+        mistakes = "./a", "a/../b", "a//b", "conf\\a.ini", "conf\\*.ini", " a", "a # b", '"a"', "*.{a,b}", "[a", "~/a"
+        for pattern in *mistakes, f"{self.here.resolve()}/mistaken/a/b":
+            project = self.write({"bot.py": EVALUATOR, "a/.signetignore": f"# secrets\n{pattern}\n"}, "mistaken")
+            self.assertIn(f"a/.signetignore: line 2: the pattern {pattern} ", refusal(project))
         project = self.write({"bot.py": EVALUATOR})
         extra = project / "extra"
         extra.symlink_to("../unbuilt")

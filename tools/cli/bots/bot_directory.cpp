@@ -2,14 +2,14 @@
 
 #include "actors/bots/sandbox/program_archive.hpp"
 #include "messages/entries/entries.hpp"
+#include "messages/envelope/saved_text.hpp"
 #include "messages/util/json_input.hpp"
+#include "tools/cli/bots/ignore_rules.hpp"
 #include "tools/cli/bots/python_packaging.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <algorithm>
-#include <fnmatch.h>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
 namespace signet::cli {
 namespace {
@@ -24,28 +24,30 @@ tl::unexpected<error> directory_exceeds(const fs::path& root, const std::string&
                                  (root / ignore_file).string());
 }
 
-result<std::vector<std::string>> read_ignore_patterns(const fs::path& root) {
-  std::vector<std::string> patterns{"/.*", ".git", "__pycache__"};
-  if (!fs::exists(root / ignore_file))
-    return patterns;
-  const auto text = read_saved_text(root / ignore_file, ignore_file_bytes_max);
-  if (!text)
-    return tl::make_unexpected(text.error());
-  std::istringstream lines{std::string{as_text(*text)}};
-  for (std::string line; std::getline(lines, line);) {
-    line.erase(line.find_last_not_of(" \t\r/") + 1);
-    if (line.starts_with('!'))
-      return fail(ec::configuration, (root / ignore_file).string() + ": negated patterns are not supported: " + line);
-    if (!line.empty() && !line.starts_with('#'))
-      patterns.push_back(line);
-  }
-  return patterns;
+result<ignore_rules> read_ignore_rules(const fs::path& directory) {
+  const auto file = directory / ignore_file;
+  if (!fs::exists(fs::symlink_status(file)))
+    return ignore_rules{};
+  return read_saved_text(file, ignore_file_bytes_max).and_then([&](const bytes& text) {
+    return ignore_rules::parse(with_unix_line_ends(as_text(text)), directory).map_error([&](const error& why) {
+      return error{why.code, file.string() + ": " + harmless(why.context)};
+    });
+  });
 }
 
-/// A pattern with a slash matches the path from the root, and any other pattern matches a name at any depth.
-bool matches_ignore_pattern(const std::string& pattern, const fs::path& relative) {
-  const auto subject = pattern.find('/') == std::string::npos ? relative.filename() : relative;
-  return ::fnmatch(pattern.c_str() + (pattern.starts_with('/') ? 1 : 0), subject.c_str(), FNM_PATHNAME) == 0;
+/// No pattern can include these again.
+bool is_never_deployed(std::span<const std::string> path, bool is_directory) {
+  const auto& name = path.back();
+  return (path.size() == 1 && name.starts_with('.')) || name.starts_with(".env") ||
+         (name.ends_with(".env") && !is_directory) || name == ".git" || name == "__pycache__" || name == ignore_file;
+}
+
+/// `rules` has the ignore file of each directory above the file. The nearest one with a matching pattern decides.
+bool is_ignored(std::span<const ignore_rules> rules, std::span<const std::string> path, bool is_directory) {
+  for (auto depth = rules.size(); depth-- > 0;)
+    if (const auto decided = rules[depth].excludes(path.subspan(depth), is_directory))
+      return *decided;
+  return false;
 }
 
 /// A data directory or an identity home. `signet bot run .` creates the former inside the bot's directory.
@@ -62,14 +64,21 @@ bool holds_signet_keys(const fs::path& directory) {
 result<std::map<std::string, fs::directory_entry>> list_bot_files(const fs::path& root) {
   if (holds_signet_keys(root))
     return fail(ec::configuration, root.string() + " is a data directory or a home of Signet, not a bot");
-  const auto patterns = read_ignore_patterns(root);
-  if (!patterns)
-    return tl::make_unexpected(patterns.error());
+  std::vector<ignore_rules> rules;
   std::map<std::string, fs::directory_entry> out;
   for (fs::recursive_directory_iterator each{root}, end; each != end; ++each) {
     const auto relative = each->path().lexically_relative(root);
-    const auto matches = [&](const std::string& pattern) { return matches_ignore_pattern(pattern, relative); };
-    if (std::ranges::any_of(*patterns, matches) || (each->is_directory() && holds_signet_keys(each->path())))
+    const std::vector<std::string> path{relative.begin(), relative.end()};
+    if (rules.size() < path.size()) { // the first entry of its directory
+      auto own = read_ignore_rules(each->path().parent_path());
+      if (!own)
+        return tl::make_unexpected(own.error());
+      rules.push_back(std::move(*own));
+    }
+    rules.resize(path.size());
+    const bool is_directory = !each->is_symlink() && each->is_directory();
+    if (is_never_deployed(path, is_directory) || is_ignored(rules, path, is_directory) ||
+        (each->is_directory() && holds_signet_keys(each->path())))
       each.disable_recursion_pending();
     else
       out.emplace(relative.string(), *each);
