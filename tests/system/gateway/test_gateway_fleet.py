@@ -40,6 +40,33 @@ class DeviceFile(MqttTest):
         self.add(b"name,preset,at-most-once\nusual,tasmota,\ncareful,tasmota,FALSE\n", "--allow", "bob")
         self.assertEqual([self.settings()[name]["at_most_once"] for name in ("usual", "careful")], [True, False])
 
+    def test_title_rows_and_decimals(self):
+        self.add(b"Meters, hall 3;;\n;;\nName;Max delivery;At most once\ntitled;2000.0;1.0\nblank;;\n")
+        found = [self.settings()[name] for name in ("titled", "blank")]
+        self.assertEqual(
+            [(each["max_delivery_bytes"], each["at_most_once"]) for each in found], [(2000, True), (0, False)]
+        )
+
+    def test_new_passwords_follow_the_form_in_which_the_file_was_saved_again(self):
+        file = self.node.directory / "resaved.csv"
+        arguments = b"name,allow\n007,bob\nlater,bob\n", "--passwords", file
+        unsaved = lines(self.add(b"name\n007\n", "--json"))[0]["permalink"]
+        (self.node.home / "gateway/accounts/007.json").unlink()
+        file.write_text("name,secret\n")
+        self.assertIn('line 1 has no column "password"', self.add(*arguments, check=False).stderr)
+        start, end = "\ufeffHall 3\r\nPassword;Note;Name;Permalink\r\n", 'kept;"Küche; oben";other;ab'
+        file.write_bytes(f"{start}old;;7;{unsaved}\r\n{end}".encode())
+        self.add(*arguments)
+        saved = file.read_bytes().decode()
+        self.assertTrue(saved.startswith(start + end + "\r\n") and saved.endswith("\r\n"), saved)
+        rows = list(csv.DictReader(saved.splitlines()[1:], delimiter=";"))
+        self.assertEqual([row["Name"] for row in rows], ["other", "007", "later"])
+        account = Account(name="later", permalink=rows[2]["Permalink"], password=rows[2]["Password"])
+        self.connect(account).publish("to/bob", b"1")
+        file.chmod(0o644)
+        self.add(b"name\nlast\n", "--passwords", file)
+        self.assertEqual(file.stat().st_mode & 0o077, 0)
+
     def test_a_repeat_adds_only_the_new_rows_and_keeps_the_passwords(self):
         first = b"name,allow\nmeter,hub\nhub,\n"
         for content in first, first, first + b"valve,hub\n":
@@ -70,6 +97,8 @@ class DeviceFile(MqttTest):
             (b"good,", "also on line 2"),
             (b",bob", "name is empty"),
             (b"8.6E+14,", "rounded"),
+            (b"1001.0,", "reformatted"),
+            (b"Total,", "row of totals"),
             (b"a b,", "cannot name"),
             (b"a,nobody", "cannot look up"),
             (b"a,bob,eve", "more cells"),

@@ -4,8 +4,6 @@
 #include "gateway/accounts/presets.hpp"
 #include "net/download_rules.hpp"
 
-#include <charconv>
-
 namespace signet::cli {
 namespace {
 
@@ -25,10 +23,11 @@ status read_list_cell(const std::string& cell, device_row& into) {
 
 status read_name_cell(const std::string& cell, device_row& into) {
   into.name = cell;
-  if (cell.find("E+") == std::string::npos)
-    return {};
-  return fail(ec::configuration, "the spreadsheet has rounded the name " + harmless(cell) +
-                                     "; format the column as text, and enter the names again");
+  const bool is_decimal = cell.ends_with(".0") && cell.find_first_not_of("0123456789") == cell.size() - 2;
+  if (is_decimal || cell.find("E+") != std::string::npos)
+    return fail(ec::configuration, "the spreadsheet has rounded or reformatted the name " + harmless(cell) +
+                                       "; format the column as text, and enter the names again");
+  return {};
 }
 
 status read_preset_cell(const std::string& cell, device_row& into) {
@@ -50,20 +49,20 @@ status read_webhook_cell(const std::string& cell, device_row& into) {
 
 status read_at_most_once_cell(const std::string& cell, device_row& into) {
   const auto word = ascii_lowercase(cell);
-  into.flags.at_most_once = word == "yes" || word == "true" || word == "1";
-  into.flags.declines_at_most_once = word == "no" || word == "false" || word == "0";
+  const auto number = gateway::read_whole_cell(cell);
+  into.flags.at_most_once = word == "yes" || word == "true" || word == "y" || number == 1U;
+  into.flags.declines_at_most_once = word == "no" || word == "false" || word == "n" || number == 0U;
   if (into.flags.at_most_once || into.flags.declines_at_most_once)
     return {};
   return fail(ec::configuration, "at-most-once must be yes or no, not \"" + harmless(cell) + "\"");
 }
 
 status read_max_delivery_cell(const std::string& cell, device_row& into) {
-  const auto [end, problem] =
-      std::from_chars(cell.data(), cell.data() + cell.size(), into.flags.max_delivery_bytes.emplace());
-  if (problem == std::errc{} && end == cell.data() + cell.size())
+  into.flags.max_delivery_bytes = gateway::read_whole_cell(cell);
+  if (into.flags.max_delivery_bytes)
     return {};
-  return fail(ec::configuration,
-              "max-delivery must be a number of bytes without separators, not \"" + harmless(cell) + "\"");
+  return fail(ec::configuration, "max-delivery must be a whole number of bytes without thousands separators, not \"" +
+                                     harmless(cell) + "\"");
 }
 
 /// Null: it is not a column of an account.
@@ -81,21 +80,27 @@ cell_reader find_cell_reader(const std::string& heading) {
       {"webhook", read_webhook_cell},
       {"webhookaddress", read_list_cell<&account_flags::webhook_addresses, false>},
   };
-  auto name = ascii_lowercase(heading);
-  std::erase_if(name, [](char each) { return each == ' ' || each == '-' || each == '_'; });
+  const auto name = gateway::normalized_heading(heading);
   return all.contains(name) ? all.at(name) : nullptr;
 }
 
-result<std::vector<cell_reader>> read_headings(const std::vector<gateway::csv_row>& rows) {
+result<std::vector<cell_reader>> read_headings(const gateway::csv_table& table) {
+  const auto& headings = table.headings.cells;
   std::vector<cell_reader> out;
-  if (!rows.empty())
-    std::ranges::transform(rows.front().cells, std::back_inserter(out), find_cell_reader);
+  std::ranges::transform(headings, std::back_inserter(out), find_cell_reader);
   if (std::ranges::count(out, &read_name_cell) != 1)
-    return fail(ec::configuration, "the first row must name the columns, and exactly one of them must be \"name\"");
+    return fail(ec::configuration, "line " + std::to_string(table.headings.line) + ": only one column may be \"name\"");
+  for (const auto& title : table.titles)
+    print_warning("line " + std::to_string(title.line) + " is above the names of the columns, and is not used");
   for (std::size_t i = 0; i < out.size(); ++i)
-    if (const auto& heading = rows.front().cells[i]; out[i] == nullptr && !heading.empty())
-      print_warning("the column \"" + harmless(heading) + "\" is not a setting of an account, and is not used");
+    if (out[i] == nullptr && !headings[i].empty())
+      print_warning("the column \"" + harmless(headings[i]) + "\" is not a setting of an account, and is not used");
   return out;
+}
+
+bool is_totals_label(const std::string& name) {
+  constexpr std::array labels{"total", "totals", "grandtotal", "sum"};
+  return std::ranges::count(labels, gateway::normalized_heading(name)) > 0;
 }
 
 status read_cells(const gateway::csv_row& row, const std::vector<cell_reader>& columns, device_row& into) {
@@ -104,9 +109,8 @@ status read_cells(const gateway::csv_row& row, const std::vector<cell_reader>& c
     if (row.cells[i].empty())
       continue;
     if (i >= columns.size())
-      return fail(
-          ec::configuration,
-          "this row has more cells than the first one; put quotation marks around a cell that contains the separator");
+      return fail(ec::configuration, "this row has more cells than there are columns; name each column, and put "
+                                     "quotation marks around a cell that contains the separator");
     done = columns[i] != nullptr ? columns[i](row.cells[i], into) : status{};
   }
   return done;
@@ -123,15 +127,17 @@ result<std::vector<device_row>> read_device_file(const std::string& file, const 
   const auto text = read_saved_text(file, 32 << 20);
   if (!text)
     return tl::make_unexpected(text.error());
-  const auto rows = gateway::parse_csv(as_text(*text));
-  const auto columns = rows.and_then(read_headings);
+  const auto table = gateway::parse_csv(as_text(*text), "name");
+  const auto columns = table.and_then(read_headings);
   if (!columns)
     return tl::make_unexpected(at_place(file, columns.error()));
   std::vector<device_row> out;
   std::map<std::string, std::size_t> lines;
-  for (const auto& row : std::span{*rows}.subspan(1)) {
+  for (const auto& row : table->rows) {
     auto& device = out.emplace_back(device_row{file + ": line " + std::to_string(row.line), {}, defaults});
     auto read = read_cells(row, *columns, device);
+    if (&row == &table->rows.back() && is_totals_label(device.name))
+      read = fail(ec::configuration, "this looks like a row of totals; delete it, or move it up if it is a device");
     if (read && device.name.empty())
       read = fail(ec::configuration, "the name is empty; fill it in, or delete the row");
     if (read && !lines.emplace(device.name, row.line).second)

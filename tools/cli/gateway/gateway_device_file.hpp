@@ -1,5 +1,5 @@
 #pragma once
-// The CSV file of signet gateway add --csv. Its first row names the columns.
+// The CSV file of signet gateway add --csv. A row names the columns, and each row below it is a device.
 
 #include "tools/cli/gateway/gateway_options.hpp"
 

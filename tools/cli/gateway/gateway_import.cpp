@@ -1,17 +1,13 @@
 #include "tools/cli/gateway/gateway_import.hpp"
 
-#include "messages/util/file_io.hpp"
-#include "messages/util/sync_directory.hpp"
 #include "tools/cli/gateway/gateway_commands.hpp"
 #include "tools/cli/gateway/gateway_device_file.hpp"
+#include "tools/cli/gateway/gateway_password_file.hpp"
 #include "tools/cli/gateway/gateway_registration.hpp"
 
 #include <csignal>
-#include <fcntl.h>
 #include <future>
 #include <iostream>
-#include <set>
-#include <sstream>
 
 namespace signet::cli {
 namespace {
@@ -22,6 +18,8 @@ struct new_device {
   gateway::account_settings settings{};
   std::string password{};
   bool is_published = false;
+
+  password_row secrets() const { return {row.name, settings.permalink, password, settings.webhook_secret}; }
 };
 
 /// The work waits mostly for the disk and the cluster. It stops at the first failure.
@@ -142,71 +140,40 @@ private:
     return saved ? published : saved;
   }
 
-  /// An interrupted import has written passwords for accounts that it did not save, and these now get new ones.
-  status remove_outdated_passwords() const {
-    constexpr std::size_t file_bytes_max = 256U << 20;
-    std::set<std::string> outdated;
-    for (const auto& each : devices_)
-      if (each.identity)
-        outdated.insert(each.row.name + "," + each.settings.permalink);
-    std::error_code absent;
-    const auto file = std::filesystem::canonical(request_.passwords, absent);
-    if (outdated.empty() || !std::filesystem::is_regular_file(file, absent))
-      return {};
-    return read_file(file, file_bytes_max).and_then([&](const bytes& content) {
-      std::istringstream lines{std::string{as_text(content)}};
-      std::string kept;
-      for (std::string line; std::getline(lines, line);)
-        if (!outdated.contains(line.substr(0, line.find(',', line.find(',') + 1))))
-          kept += line + "\n";
-      return write_file(file, as_bytes(kept), true);
-    });
-  }
-
   status open_passwords() {
     if (request_.passwords.empty())
       return {};
     if (std::error_code absent; std::filesystem::equivalent(request_.csv, request_.passwords, absent))
       return fail(ec::configuration, "--passwords must name another file than --csv");
-    if (auto removed = remove_outdated_passwords(); !removed)
-      return removed;
-    passwords_ = descriptor{::open(request_.passwords.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
-    const auto size = passwords_ ? ::lseek(passwords_.get(), 0, SEEK_END) : -1;
-    if (size < 0)
-      return fail_with_errno("cannot open " + request_.passwords, errno);
-    written_bytes_ = static_cast<std::uint64_t>(size);
-    return sync_directory(std::filesystem::absolute(request_.passwords).parent_path());
+    std::vector<password_row> planned;
+    std::ranges::transform(devices_, std::back_inserter(planned), &new_device::secrets);
+    return password_file::open(request_.passwords, planned).map([&](password_file opened) {
+      passwords_ = std::move(opened);
+    });
   }
 
   status write_passwords(std::span<const new_device> group) {
     std::signal(SIGPIPE, SIG_IGN);
-    std::string text = written_bytes_ == 0 ? "name,permalink,password,webhook_secret\n" : "";
-    if (passwords_ && written_bytes_ > 0 &&
-        read_exactly(passwords_, written_bytes_ - 1, 1).value_or(bytes{}) != bytes{'\n'})
-      text = "\n";
+    std::vector<password_row> rows;
     for (const auto& each : group) {
       if (!each.is_published)
         continue;
-      text += each.row.name + "," + each.settings.permalink + "," + each.password + "," + each.settings.webhook_secret +
-              "\n";
+      rows.push_back(each.secrets());
       if (common_.json)
         print_json_line(each);
     }
-    const auto offset = std::exchange(written_bytes_, written_bytes_ + text.size());
-    if (passwords_)
-      return write_exactly(passwords_, offset, as_bytes(text)).and_then([&] {
-        return ::fsync(passwords_.get()) == 0 ? status{} : fail_with_errno("cannot write " + request_.passwords, errno);
-      });
-    if (std::cout << (common_.json ? "" : text) << std::flush && std::fflush(stdout) == 0)
+    if (!request_.passwords.empty())
+      return passwords_.append(rows);
+    if ((common_.json || passwords_.append(rows)) && std::cout.flush() && std::fflush(stdout) == 0)
       return {};
     return fail(ec::io, "the passwords could not be printed, so their accounts are not saved; run this command again");
   }
 
   void print_json_line(const new_device& device) const {
     nlohmann::json out{{"name", device.row.name}, {"permalink", device.settings.permalink}};
-    if (!passwords_)
+    if (request_.passwords.empty())
       out["password"] = device.password;
-    if (!passwords_ && !device.settings.webhook_secret.empty())
+    if (request_.passwords.empty() && !device.settings.webhook_secret.empty())
       out["webhook_secret"] = device.settings.webhook_secret;
     print(out);
   }
@@ -216,8 +183,7 @@ private:
   const gateway::node_access access_;
   known_names owner_;
   std::vector<new_device> devices_;
-  descriptor passwords_;
-  std::uint64_t written_bytes_ = 0;
+  password_file passwords_ = password_file::standard_output();
   std::atomic<std::size_t> added_{0};
   std::atomic<bool> has_warned_of_limit_{false};
 };
