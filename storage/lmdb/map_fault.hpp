@@ -1,7 +1,8 @@
 #pragma once
 // The data file is read through a map. When the disk cannot give a page of it (a bad sector, a file that somebody has cut
 // short), there is no error code: the kernel sends SIGBUS. And LMDB follows page numbers and offsets without a doubt, so damaged
-// ones lead it out of the map (SIGSEGV) or into one of its assertions.
+// ones lead it past the end of the file or into one of its assertions. A crash at an address outside the map proves nothing about
+// the store, and ends the process by its signal.
 
 #include <filesystem>
 
@@ -12,12 +13,20 @@ namespace signet::storage {
 /// acknowledged and that the disk still has. For processes that read one store; call it once, before threads are started.
 void exit_on_map_fault(const std::filesystem::path& data_directory);
 
-/// While one lives, a SIGSEGV or abort of this thread is taken for a damaged page; any other one is a defect.
+/// While one lives, a crash of this thread outside the map also prints how to tell a bug from damage.
 class reading_map {
 public:
   reading_map();
   ~reading_map();
   reading_map(const reading_map&) = delete;
+};
+
+/// While one lives, this thread writes to a store that is known to be damaged, and any crash counts as a failed repair.
+class repairing_store {
+public:
+  repairing_store();
+  ~repairing_store();
+  repairing_store(const repairing_store&) = delete;
 };
 
 /// LMDB has found that its own pages contradict themselves.

@@ -75,8 +75,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
 result<std::vector<log_index>> repair_records(const replica_options& options, const std::vector<log_index>& which,
                                               const record_source& fetch) {
   constexpr std::size_t records_max = 1'000; // beyond it a new store is quicker
-  const reading_map
-      throughout; // it writes on pages that are known to be damaged: what that breaks may show at any free()
+  const repairing_store throughout; // a write to a damaged page can corrupt memory, which may show at any free()
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
     return tl::make_unexpected(env.error());

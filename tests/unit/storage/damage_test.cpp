@@ -38,7 +38,7 @@ constexpr int rows = 600;
 
 /// Reads everything that was written, and beside it.
 found read_all(const fs::path& directory) {
-  auto env = environment::open({.directory = directory, .map_bytes = 64 << 20}, both);
+  auto env = environment::open({.directory = directory, .map_bytes = 64ULL << 30}, both); // as a node's
   if (!env)
     return found::damage;
   try {

@@ -10,6 +10,7 @@
 #include <csignal>
 #include <map>
 #include <random>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <thread>
@@ -495,6 +496,27 @@ BOOST_AUTO_TEST_CASE(a_data_file_that_is_cut_short_while_it_is_read_ends_the_pro
   };
   BOOST_TEST(read_behind_the_end(false) == -SIGBUS);  // what it is for
   BOOST_TEST(read_behind_the_end(true) == 71);
+}
+
+BOOST_AUTO_TEST_CASE(a_crash_outside_the_map_is_not_blamed_on_the_store) {
+  scratch_directory scratch;
+  const auto crash_during_a_read = [&](const std::function<void()>& crash) {
+    return in_a_child([&] {
+      const rlimit no_core{0, 0};
+      ::setrlimit(RLIMIT_CORE, &no_core);
+      exit_on_map_fault(scratch.path());
+      const auto env = must_open(in(scratch.path()));
+      const reading_map here;
+      crash();
+      return 0;
+    });
+  };
+  const auto read_page = [](int protection, int file) {
+    [[maybe_unused]] const char read = *static_cast<const volatile char*>(::mmap(nullptr, 4096, protection, MAP_SHARED, file, 0));
+  };
+  BOOST_TEST(crash_during_a_read([] { std::abort(); }) == -SIGABRT);
+  BOOST_TEST(crash_during_a_read([&] { read_page(PROT_NONE, ::memfd_create("empty", 0)); }) == -SIGSEGV);
+  BOOST_TEST(crash_during_a_read([&] { read_page(PROT_READ, ::memfd_create("empty", 0)); }) == -SIGBUS);
 }
 
 BOOST_AUTO_TEST_CASE(a_data_file_that_was_cut_short_is_refused_by_name_wherever_it_was_cut) {
