@@ -77,6 +77,9 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   replicating.store = how;
   replicating.store.early_answers = true; // sessions and admin routes wait at s->barrier
   replicating.store.readers = s->inboxes;
+  const auto policy = founding_policy(settings, options.is_open_by_default);
+  if (policy)
+    replicating.store.first_entries.founding_policy = admission_policy_entry(settings, *policy);
   replicating.node = settings.name;
   replicating.process = random_id<peer::process_id>(system_random());
   std::array<std::uint8_t, 8> drawn;
@@ -117,7 +120,9 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     restore_time = std::min(restore_time, system_clock().wall());
   s->clock = std::make_unique<node_clock>(settings.name, settings.data, log_time, restore_time);
   s->awaits_admission = awaits_admission_policy(settings, s->store->store());
-  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed() || s->awaits_admission;
+  const bool lacks_invitations = !s->store->joining() && awaits_first_invitation(s->store->store(), policy);
+  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed() || s->awaits_admission ||
+                      s->store->level() < storage::level_served_min;
   s->look_at_clocks();
 
   // 2. the secret of the cluster, and from it the keys of the bots
@@ -143,6 +148,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   rules.rules.how = supervision::strategy::rest_for_one;
   s->root = s->system->spawn(supervision::supervisor, rules, s->tree());
   auto out = std::unique_ptr<node>(new node(std::move(s)));  // from here on its destructor stops the actors
+  out->lacks_invitations_ = lacks_invitations;
   if (auto listening = out->state_->door.wait_for_first(); !listening)
     return tl::make_unexpected(listening.error());
 

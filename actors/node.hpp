@@ -12,6 +12,7 @@ namespace signet {
 struct node_options {
   bool found_if_absent = false;  ///< make a new cluster of one where no store stands; else not_found
   std::filesystem::path config;  ///< cluster.conf, to read it again; empty: never
+  bool is_open_by_default = false;  ///< a new cluster without cluster.admission admits anyone
 };
 
 class node {
@@ -34,6 +35,8 @@ public:
   std::string console_link();
   /// Has no server id yet, or no leader since it has one: takes no clients.
   bool joining() const;
+  /// Whether the cluster admitted by invitation when this node started, and no invitation had ever been made.
+  bool lacks_invitations() const { return lacks_invitations_; }
   struct hosted_bot {
     std::string name;
     permalink who;
@@ -52,6 +55,7 @@ private:
   struct state;
   explicit node(std::unique_ptr<state> s);
   std::unique_ptr<state> state_;
+  bool lacks_invitations_ = false;
 };
 
 } // namespace signet

@@ -83,7 +83,7 @@ struct leadership {
   /// What this node proposes can be committed as far as it knows: it leads surely, or follows a leader that it hears.
   /// False also for the moment of an election.
   bool majority = false;
-  bool restoring = false;  ///< see actors/retention/restore_gate.hpp
+  bool restoring = false;  ///< it may not serve yet: the restore gate, the admission policy, or too low a level
   bool operator==(const leadership&) const = default;
 };
 

@@ -1,5 +1,7 @@
 #include "actors/admin/health.hpp"
 
+#include "storage/views/level.hpp"
+
 #include <algorithm>
 #include <cmath>
 
@@ -294,6 +296,9 @@ readiness readiness_of(const admin::node_status& status) {
             "stop this node, and delete [nodes." + status.node + "] from cluster.conf on every node"};
   if (replica.leader.empty() || (role == "leader" && !replica.leads_surely))
     return {false, role + " without a leader or a majority", "check which nodes are running and connected: signet cluster status"};
+  if (replica.level < storage::level_served_min)
+    return {false, "the log is at cluster feature level " + std::to_string(replica.level),
+            "wait; if this persists, install this release on the leader, node " + replica.leader};
   if (const auto waits_for = status.restore_waits_for; !waits_for.empty())
     return {false, "restored, and not serving yet", waits_for};
   if (const auto committed = replica.committed_index, applied = replica.applied_index;

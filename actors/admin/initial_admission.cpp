@@ -4,9 +4,33 @@
 #include "actors/listeners/client_listeners.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "messages/entries/entries.hpp"
+#include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
 
 namespace signet {
+namespace {
+
+admission_rule configured_policy(const node_settings& settings) {
+  return static_cast<admission_rule>(std::ranges::find(admission_names, settings.admission) - admission_names.begin());
+}
+
+} // namespace
+
+std::optional<admission_rule> founding_policy(const node_settings& settings, bool is_open_by_default) {
+  if (!settings.admission.empty())
+    return configured_policy(settings);
+  return is_open_by_default ? std::nullopt : std::optional{admission_rule::invitation};
+}
+
+bytes admission_policy_entry(const node_settings& settings, admission_rule rule) {
+  return roster_changed_entry({.what = roster_change::kind::admission, .node = settings.name, .rule = rule});
+}
+
+bool awaits_first_invitation(const storage::environment& store, std::optional<admission_rule> founding) {
+  const auto txn = store.read();
+  const auto policy = storage::find_cluster(txn) ? storage::read_roster_rules(txn).admission : founding;
+  return policy == admission_rule::invitation && !txn.at_or_after(storage::table::invitations::ref, {});
+}
 
 bool awaits_admission_policy(const node_settings& settings, const storage::environment& store) {
   return !settings.admission.empty() && !storage::has_roster_rules(store.read());
@@ -19,12 +43,8 @@ status record_admission_policy(const running_node& at) {
   // The rest of the log may have another policy.
   if (state.leader.empty() || state.level < 2 || state.applied_index < state.committed_index || at.listeners.joining)
     return fail(ec::not_leader, "the cluster is still starting; try again");
-  roster_change change{.what = roster_change::kind::admission,
-                       .rule = static_cast<admission_rule>(std::ranges::find(admission_names, at.settings.admission) -
-                                                           admission_names.begin())};
-  change.node = at.settings.name;
-  return propose_and_wait(at.system, caf::actor_cast<replica_actor>(at.child("replica")), roster_changed_entry(change),
-                          true)
+  return propose_and_wait(at.system, caf::actor_cast<replica_actor>(at.child("replica")),
+                          admission_policy_entry(at.settings, configured_policy(at.settings)), true)
       .map([](const auto&) {});
 }
 

@@ -92,13 +92,8 @@ private:
     what.identity = to_bytes(here->first.serialised());
     what.manifest = bots::to_text(program.manifest);
     const auto txn = services_.store->read();
-    if (program.manifest.is_of_actors() && storage::find_level(txn) == level_first)  // older nodes could not read its manifest
+    if (storage::find_level(txn) < storage::level_served_min)
       return false;
-    if (!program.manifest.queries.empty() && storage::find_level(txn) < storage::level_of_journals) {
-      if (++waits_for_level_[name] == 2)  // a new cluster raises its level before the second attempt
-        spdlog::warn("bot_not_deployed bot={} reason=\"queries need release 0.3.0 on every node; finish the rolling upgrade\"", name);
-      return false;
-    }
     const auto standing = storage::find_release(txn, here->who);
     const auto charter = storage::read_charter(txn, here->who);
     const auto cluster = storage::find_cluster(txn);
@@ -122,7 +117,6 @@ private:
   std::vector<std::string> wanted_;
   supervision::supervisor_actor parent_;
   std::set<std::string> started_;
-  std::map<std::string, std::uint64_t> waits_for_level_;  // attempts to deploy, by bot
   bool leads_ = false;
   wake_flag wake_;
 };

@@ -94,9 +94,14 @@ caf::actor client_listeners::open(caf::actor_system& system, const node_settings
         spdlog::info("joined listening={}://{}:{}", scheme_of(each.kind), each.address, each.port);
     return made;
   };
+  // An address that cannot be bound must fail the start, also if the listeners open later.
+  const auto try_addresses = [this] {
+    const std::lock_guard lock(mutex_);
+    return bridge{how_}.start([](const client_link_ptr&) { return caf::actor{}; });
+  };
   std::shared_ptr<bridge> made;
   if (joining || restoring)
-    tell_first({});
+    tell_first(try_addresses());
   else
     made = open();
   return system.spawn<caf::detached>(keep_listeners, made, std::function<std::shared_ptr<bridge>()>{open},

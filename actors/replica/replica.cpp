@@ -291,7 +291,8 @@ leadership replica_state::leads_now() const {
   if (services_.replicator->joining())
     return out;
   const auto& core = services_.replicator->consensus();
-  out.restoring = services_.is_restoring && services_.is_restoring();
+  out.restoring =
+      services_.replicator->level() < storage::level_served_min || (services_.is_restoring && services_.is_restoring());
   out.surely = core.leads_surely();
   out.term = value(core.current_term());
   out.majority = out.surely || (core.role() != raft::role::leader && services_.replicator->knows_leader());

@@ -37,21 +37,20 @@ std::optional<bytes> restore_gate::step(const storage::read_txn& txn, node_clock
   // The first entry of a new term commits what the backup held beyond its applied state.
   if (!has_majority || clock.awaits_majority() || storage::read_applied(txn).index <= restored)
     return wait("start the other restored nodes: a majority must be running");
+  if (storage::find_level(txn) < storage::level_served_min)
+    return wait("install this release on the leader, which then raises the cluster feature level");
   if (!clock.count_downtime())
     return wait("if the clock of this machine is right: signet clock accept");
   if (clock.awaits_agreement())
     return wait("a majority of the clocks must agree with this node's time; compare them with: signet clock");
   if (value(until_) == 0)
     until_ = clock.wall();
-  const bool knows_copies = storage::find_level(txn) >= storage::level_of_copies;
-  if (erasures_done_ < erasures_.size() && !knows_copies)
-    return wait("upgrade and start all nodes, or remove those that are lost: the listed erasures need feature level 3");
   wait(waits_for_deletion);
   if (erasures_done_ < erasures_.size())
     return erasures_restored_entry(std::span{erasures_}.subspan(
         erasures_done_, std::min(erasures_.size() - erasures_done_, deletions_per_entry_max)));
   (void)copies_.step(txn);
-  if ((knows_copies && copies_.complete_up_to() < restored) || storage::is_step_due(txn, until_))
+  if (copies_.complete_up_to() < restored || storage::is_step_due(txn, until_))
     return std::nullopt;
   storage::remove_restore_note(data_);
   spdlog::info("restore_finished erasures={}", erasures_.size());

@@ -16,18 +16,35 @@ bool replicator::state::may_get_log(const std::string& node) const {
   return found != known.all().end() && found->second.reads >= level;
 }
 
+bool replicator::state::refuses_link(const std::string& node, const peer::frame& what, steady_ms now,
+                                     replicator_turn& out) {
+  const auto* said = std::get_if<peer::position>(&what.body);
+  const auto reads = said != nullptr ? said->reads : known[node].reads;
+  const auto level_min = options.store.first_entries.level_min;
+  if (reads == 0 || reads >= level_min)
+    return false;
+  if (said != nullptr) {
+    forget_link(node, now);
+    known[node].reads = reads;
+    alarm(out, "node " + node + " runs an older release, which supports cluster feature levels up to " +
+                   std::to_string(reads) + ", and this node needs " + std::to_string(level_min) +
+                   ": its link is refused. Next: install the release of this node there");
+  }
+  return true;
+}
+
 /// Only between two changes of the members, and in the turn that appends it: so whoever is a member then has been
 /// asked.
 void replicator::state::raise_level(replicator_turn& out) {
   const auto& core = store->consensus();
-  if (!core.leads_surely())
+  if (!leads()) // a leader whose followers cannot read its log never commits, and must still name them
     return;
   for (const auto& [node, each] : known.all())
     if (each.linked && each.reads != 0 && each.reads < level_wanted())
       alarm(out, "node " + node + " runs an older release, which supports cluster feature levels up to " +
                      std::to_string(each.reads) + ", and this cluster is at " + std::to_string(level_wanted()) +
                      ": replication to it is suspended. Next: install the release of the other nodes there");
-  if (level_wanted() >= options.reads || core.members_index() > store->applied())
+  if (!core.leads_surely() || level_wanted() >= options.reads || core.members_index() > store->applied())
     return;
   auto all_read = options.reads;
   for (const auto& member : core.members())

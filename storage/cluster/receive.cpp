@@ -15,6 +15,8 @@ void replicator::state::take_frames(steady_ms now, wall_ms wall, replicator_turn
 void replicator::state::take(const std::string& from, peer::frame& what, steady_ms now, wall_ms wall,
                              replicator_turn& out) {
   known[from].heard = now;
+  if (refuses_link(from, what, now, out))
+    return;
   // What was meant for the server that stood here before its disk was lost.
   if (what.to != raft::server_id{} && what.to != self())
     return;

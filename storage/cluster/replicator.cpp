@@ -200,6 +200,8 @@ replicator::~replicator() = default;
 result<std::unique_ptr<replicator>> replicator::open(replicator_options options, steady_ms now, wall_ms wall) {
   // An announcement only asks for a shipment, and is lost with its link: saying it again soon costs nothing.
   options.store.consensus.install_snapshot_timeout_ms = 1'000;
+  options.store.first_entries.level_min = std::min(level_served_min, options.reads);
+  options.store.first_entries.founding_level = options.reads;
   auto opened = replica_store::open(options.store, now, wall);
   if (!opened)
     return tl::make_unexpected(opened.error());
@@ -239,20 +241,23 @@ void replicator::link_up(const std::string& node, steady_ms now) {
 }
 
 void replicator::link_down(const std::string& node, steady_ms now) {
-  auto& s = *state_;
-  auto& peer = s.known[node];
+  state_->forget_link(node, now);
+}
+
+void replicator::state::forget_link(const std::string& node, steady_ms now) {
+  auto& peer = known[node];
   peer.linked = false;
   peer.reads = 0;
   peer.vitals.reset();
   peer.position.reset();
   peer.quarantined = false;
   peer.told_removed = {};
-  s.memory.link_lost(node);
-  s.shipments.erase(node);
+  memory.link_lost(node);
+  shipments.erase(node);
   peer.commit_told = {};
-  s.desk.link_lost(node, now);
-  std::erase_if(s.foreigners, [&](const auto& each) { return each.second.node == node; });
-  std::erase_if(s.outbox, [&](const auto& each) { return each.first == node; });
+  desk.link_lost(node, now);
+  std::erase_if(foreigners, [&](const auto& each) { return each.second.node == node; });
+  std::erase_if(outbox, [&](const auto& each) { return each.first == node; });
 }
 
 bool replicator::send(const std::string& to, peer::body what) {
@@ -343,7 +348,7 @@ steady_ms replicator::next_timeout() const {
     due = std::min(due, s.watch.next_timeout());
   if (s.arriving)
     due = std::min(due, s.arriving->due);
-  if (s.vitals_told && std::any_of(s.known.all().begin(), s.known.all().end(), [](const auto& each) { return each.second.reads >= 2; }))
+  if (s.vitals_told && std::any_of(s.known.all().begin(), s.known.all().end(), [](const auto& each) { return each.second.linked && each.second.reads >= 2; }))
     due = std::min(due, *s.vitals_told + tell_vitals_every_ms);
   for (const auto& [node, each] : s.shipments)
     due = std::min(due, each.shipper ? each.shipper->next_timeout() : steady_ms{value(each.asked) + ask_position_every_ms});
@@ -377,6 +382,7 @@ const compaction& replicator::compacting() const { return state_->store->compact
 
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
+std::uint32_t replicator::level() const { return state_->store->level(); }
 log_index replicator::promised() const { return state_->store->promised(); }
 void replicator::request_apply() { state_->store->request_apply(); }
 proven_batches& replicator::proven() { return state_->store->proven(); }

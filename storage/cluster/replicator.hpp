@@ -172,6 +172,7 @@ public:
 
   environment& store();
   log_index applied() const;
+  std::uint32_t level() const; ///< of the applied state
   log_index promised() const;  ///< see replica_store
   void request_apply();        ///< likewise
   /// For any thread: the batches that need no check, and the index up to which entries usually need none.

@@ -91,6 +91,7 @@ struct replicator::state {
   raft::server_id self() const { return store->joining() ? raft::server_id{} : store->picture().self; }
   std::optional<std::string> leader_name() const;
   proposal_desk::destination destination() const;
+  void forget_link(const std::string& node, steady_ms now);
 
   // -- frames out ----------------------------------------------------------------------------------------------------
   void send(replicator_turn& out, const std::string& node, raft::server_id to, peer::body what) const;
@@ -128,6 +129,8 @@ struct replicator::state {
   std::uint32_t level_wanted() const;
   /// Whether entries of this log may go to `node`: what it cannot read would stop it.
   bool may_get_log(const std::string& node) const;
+  /// Whether the node's release is too old to take part. Its link then counts as down until it is made again.
+  bool refuses_link(const std::string& node, const peer::frame& what, steady_ms now, replicator_turn& out);
   void raise_level(replicator_turn& out);
   void tell_vitals(steady_ms now, replicator_turn& out);
 

@@ -41,7 +41,7 @@ struct replica_store::state {
     std::uint32_t level = 0;
   };
   std::optional<level_ahead> rises;
-  bool founding_sent = false;  ///< in this leadership
+  bool first_entries_sent = false;  ///< in this leadership
 
   log_tail tail;
   /// The open transaction of this turn, and the first entry appended in it.
@@ -123,6 +123,10 @@ struct replica_store::state {
   void hand_out(turn_result& out);
   /// Its results are part of the next turn's.
   status step_between_turns(result<raft::update> stepped, steady_ms now);
+
+  // -- the first entries of a leadership (first_entries.cpp) ------------------------------------------------------------
+  std::uint32_t level_in_log() const { return std::max(level, rises ? rises->level : level_first); }
+  std::vector<bytes> first_entries() const;
 
   // -- long work in short slices (maintenance.cpp) ----------------------------------------------------------------------
   snapshots begins;

@@ -156,9 +156,7 @@ bool replica_store::joining() const { return !state_->core.has_value(); }
 peer::store_id replica_store::name_of_store() const { return state_->store_name; }
 std::uint32_t replica_store::level() const { return state_->level; }
 const standing_orders& replica_store::orders() const { return state_->orders; }
-std::uint32_t replica_store::level_in_log() const {
-  return std::max(state_->level, state_->rises ? state_->rises->level : level_first);
-}
+std::uint32_t replica_store::level_in_log() const { return state_->level_in_log(); }
 const raft::core& replica_store::consensus() const {
   if (!state_->core)
     state::stop(ec::internal, "a joining store takes no part in consensus");

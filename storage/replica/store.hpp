@@ -44,6 +44,13 @@ struct founding {
 /// The longest time for which a committed entry stays unapplied while nobody on this node waits for it.
 inline constexpr std::uint64_t apply_delay_ms = 30;
 
+/// What a new leader appends before any proposal, if its log lacks it.
+struct first_entry_rules {
+  std::uint32_t level_min = 1;       ///< an existing log is raised to this feature level
+  std::uint32_t founding_level = 1;  ///< a new log starts at this one
+  bytes founding_policy{};           ///< the entry with the admission policy of a new log; empty: it admits anyone
+};
+
 struct replica_options {
   std::filesystem::path directory;
   std::uint64_t map_bytes = 64ULL << 30;
@@ -84,6 +91,7 @@ struct replica_options {
   random_source* random = &system_random();
   /// How much is free; for tests. Default: the environment's own measure().
   std::function<space()> measure;
+  first_entry_rules first_entries{};
 };
 environment_options environment_options_of(const replica_options& from);
 

@@ -63,7 +63,7 @@ void replica_store::state::absorb(result<raft::update> stepped, turn_result& out
   if (update.role_changed) {
     out.role_changed = true;
     if (core->role() != raft::role::leader)
-      founding_sent = false;
+      first_entries_sent = false;
     else
       SIGNET_FAILPOINT("on_become_leader");
   }
@@ -145,9 +145,10 @@ void replica_store::state::ship_over_newer(const raft::incoming& message) {
 void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_result& out) {
   std::vector<queued_proposal> taken;
   std::vector<bytes> commands;
-  if (core->role() == raft::role::leader && !founded && !founding_sent) {
-    founding_sent = true;
-    commands.push_back(stamped(founded_entry(identity.cluster), wall));
+  if (core->role() == raft::role::leader && !first_entries_sent) {
+    first_entries_sent = true;
+    for (auto& entry : first_entries())
+      commands.push_back(stamped(std::move(entry), wall));
   }
   auto ours = commands.size();  // what nobody waits for
   std::size_t size_bytes = 0;
@@ -166,7 +167,7 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
     sizes.push_back(command.size());
   auto stepped = core->submit(std::move(commands), now);
   if (!stepped && !core->failed()) {
-    founding_sent = false;
+    first_entries_sent = false;
     for (std::size_t i = 0; i < taken.size(); ++i)
       answer(taken[i].ticket, sizes[ours + i], fail(ec::not_leader, stepped.error().context));
     return;

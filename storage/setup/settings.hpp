@@ -113,7 +113,7 @@ struct node_settings {
   std::filesystem::path data = "signet-data";
   std::string cluster;                  ///< 32 hex digits; empty: drawn at founding
   std::string zone;
-  std::string admission;                ///< it counts only until the log has an admission policy; empty: open
+  std::string admission;                ///< it counts only until the log has an admission policy; see initial_admission.hpp
   cluster_settings consensus;
   std::vector<cluster_node> nodes;      ///< in the order of the file; empty: the file names none
   std::string admin_listen;             ///< host:port for health and metrics over HTTP; empty: not listening

@@ -21,9 +21,13 @@
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
 //                                          writable after erasure; account snapshots; an index of records by person;
 //                                          files in a bucket
-//   4       the release after e7dc4c7      checkpoints of turns; cancellation of a failing turn; authorized gateways;
+//   4       466ba07                        checkpoints of turns; cancellation of a failing turn; authorized gateways;
 //                                          spans in turns; the states of invocations, and killing one;
 //                                          push subscriptions
+//   5       the release after 466ba07      see docs/reference/compatibility.md
+//
+// No node serves clients below level_served_min, and none links to a node that reads less. A leader therefore raises an
+// older log to that level with its first entry, without waiting for absent members (storage/replica/first_entries.cpp).
 //
 // A store whose log is at level n has format n + 1 (tables.hpp), so an older program refuses it, and its backups, by
 // name.
@@ -36,6 +40,8 @@ namespace signet::storage {
 /// The level from which apply follows the rules that the table above lists for level 3.
 inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3, level_of_mentions = 3;
 inline constexpr std::uint32_t level_of_checkpoints = 4, level_of_spans = 4;
+/// Lower levels are only replayed.
+inline constexpr std::uint32_t level_served_min = 4;
 
 /// Of the applied state.
 std::uint32_t find_level(const read_txn& txn);

@@ -79,11 +79,9 @@ private:
       f.nodes += who.between(1, 2);
     }
     f.begins_older = f.founders > 1 && chance{seed_, 54}.percent(15);
-    // These seeds have the bank as their workload. It runs from level 3 on, and so during the upgrade.
-    if (f.founders > 1 && !f.begins_older && seed_ % 3 == 0 && chance{seed_, 58}.percent(25)) {
+    // These seeds have the bank as their workload, which then runs during the upgrade.
+    if (f.founders > 1 && seed_ % 3 == 0 && chance{seed_, 58}.percent(25))
       f.begins_older = true;
-      f.older_level = 3;
-    }
     if (chance who{seed_, 51}; who.percent(50)) {
       f.snapshot_every_entries = who.between(4, 150);
       f.trailing_entries = f.in_flight_entries_max + 1 + static_cast<std::uint32_t>(who.below(who.percent(50) ? 8 : 80));

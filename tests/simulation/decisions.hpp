@@ -137,7 +137,6 @@ struct frame_of_run {
   std::uint32_t session_s = 43'200;  ///< then the proof of an MQTT session has run out
   bool pre_vote = true;
   bool begins_older = false;  ///< the founders run the release before
-  std::uint32_t older_level = 1;  ///< the feature level of that release; at level 1, nodes go by the clocks of their machines
   /// Nodes that stay down when the world heals, as far as the others can do without them.
   std::vector<std::size_t> left_behind;
 };

@@ -134,15 +134,15 @@ stored_membership member::read_membership(const member_options& options) {
 }
 
 member::member(const member_options& options, steady_ms now, wall_ms wall)
-  : node_{options.node}, older_{options.older}, level_{older_ ? options.frame.older_level : level_newest} {
+  : node_{options.node} {
   chance random{options.frame.seed, 12, options.node * 1'000 + options.life};
   replicator_options how;
   how.store = options_of(options);
-  how.store.early_answers = !older_;
+  how.store.early_answers = true;
   how.store.readers = readers_;
   how.store.window_bytes_max = options.frame.window_bytes_max;
   how.node = name_of(node_);
-  how.reads = level_;
+  how.reads = options.older ? level_newest - 1 : level_newest;
   how.ship_above_entries = options.frame.ship_above_entries;
   random.fill(how.process.raw);
   how.first_forward = random.next();
@@ -159,10 +159,6 @@ void member::receive(std::size_t from, const wire_frame& frame) {
   auto decoded = peer::decode_frame(frame);
   if (!decoded)
     throw finding("a frame of a node cannot be read: " + render(decoded.error()));
-  if (level_ == level_first && std::holds_alternative<peer::vitals>(decoded->body))
-    throw finding("a node of the release before is sent a frame that it does not know");
-  if (auto* said = std::get_if<peer::consensus>(&decoded->body); said != nullptr && older_)
-    said->is_commit_notice = said->commit_can_wait = false;
   software_->receive(name_of(from), std::move(*decoded));
 }
 void member::link_up(std::size_t peer, steady_ms now) { software_->link_up(name_of(peer), now); }

@@ -94,8 +94,6 @@ public:
 
 private:
   std::size_t node_;
-  bool older_;
-  std::uint32_t level_;  ///< the highest feature level that it reads
   std::shared_ptr<read_barrier> barrier_ = std::make_shared<read_barrier>();
   std::shared_ptr<inbox_readers> readers_ = std::make_shared<inbox_readers>(barrier_);
   std::unique_ptr<storage::replicator> software_;

@@ -73,7 +73,11 @@ void world::hand_over_from(node& leader) {
 bool world::install(node& x, bool older) {
   const bool held_back = std::any_of(nodes_.begin(), nodes_.end(),
                                      [](const node& each) { return each.older && each.wanted == station::voter; });
-  if (x.off || x.older == older || (older && (!held_back || changes_wait())))
+  // The founders of a new cluster must run one release.
+  const bool is_founded = std::ranges::any_of(nodes_, [](const node& each) {
+    return each.software && find_level(each.software->store().read()) >= level_served_min;
+  });
+  if (x.off || x.older == older || !is_founded || (older && (!held_back || changes_wait())))
     return false;
   if (x.software)
     fell(x, 20 * ms, older ? "goes back to the release before" : "is upgraded");

@@ -26,7 +26,7 @@ static bytes next_sealing(const environment& store) {
                                                    : sealer.name(log.cluster);
 }
 
-/// What operator, reaper and people do. Before level 2 it is refused.
+/// What operator, reaper and people do.
 void world::let_go() {
   using kind = retention_command::kind;
   const auto leader = find_leader();

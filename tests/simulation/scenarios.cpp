@@ -247,7 +247,6 @@ void lying_member(const std::filesystem::path& scratch, const trace_sink& trace)
 void two_changes(const std::filesystem::path& scratch, const trace_sink& trace) {
   using kind = member_order::kind;
   auto what = calm(4, 1);
-  what.frame.begins_older = true;  // at level 1 no entry goes before a change
   stage s{what, scratch, trace};
   auto& on = s.on;
   s.star(0, {1, 2, 3});

@@ -144,7 +144,7 @@ steady_ms world::steady(const node& x) const {
   return steady_ms{1'000 + static_cast<std::uint64_t>(static_cast<double>(now_) * x.speed / 1000)};
 }
 wall_ms world::wall(const node& x) const {
-  return x.older && frame_.older_level == 1 ? machine_clock(x) : x.time->at(running_ms{value(steady(x))});
+  return x.time->at(running_ms{value(steady(x))});
 }
 void world::look_at_clocks(node& x) {
   const auto heard = x.software->exchange_clocks(machine_clock(x), steady(x));
@@ -294,7 +294,7 @@ bool world::all_well(std::string* why_not) {
     return no("the bot has not answered everybody");
   if (auto unfinished = workload_ ? workload_->find_unfinished(store(*leader).read()) : std::nullopt)
     return no(std::move(*unfinished));
-  if (!frame_.begins_older && !clock_of_log_is_right())
+  if (!clock_of_log_is_right())
     return no("a clock has led the time of the log away");
   if (!risen_ && std::none_of(nodes_.begin(), nodes_.end(), [](const node& x) { return x.older || x.stays_down; }))
     return no("the level has not risen");

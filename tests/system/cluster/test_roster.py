@@ -19,11 +19,29 @@ await Signet.open({ store: memoryStore(), ...JSON.parse(given[0]) }).then((me) =
 """
 
 
+class NewCluster(unittest.TestCase):
+    def test_it_admits_by_invitation_and_has_all_features_although_a_founder_is_late(self):
+        cluster = self.enterContext(Cluster("abc", {"cluster": {"admission": ""}}, started=False))
+        first = cluster["a"]
+        first.start(stdout=subprocess.PIPE)
+        with first.process.stdout as printed:
+            started = json.loads(printed.readline())
+        self.assertEqual((started["listening"], started["next"]), ([], f"signet member invite --data {first.data}"))
+        cluster["b"].start()
+        wait_for("two are ready", lambda: all(each.status().get("ready") for each in cluster.running()))
+        self.assertGreaterEqual(first.replica()["level"], 5)
+        cluster.signet("id", "new", "alice")
+        join = "id", "publish", "alice", "--node", first.url
+        self.assertIn("--invitation WORD", cluster.signet(*join, check=False).stderr)
+        made = json.loads(cluster.signet(*started["next"].split()[1:], "--json").stdout)
+        cluster.signet(*join, "--invitation", made["word"])
+
+
 class Roster(Visited):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc"))
         self.a, self.b, self.c = self.cluster.members
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
+        wait_for("all are ready", lambda: all(each.status().get("ready") for each in self.cluster.members))
 
     def tearDown(self):
         for each in self.cluster.members:
@@ -72,7 +90,19 @@ class Roster(Visited):
         ).stdout.split()
         self.assertEqual(len(self.member("list")), 2)
         message = subprocess.check_output(
-            [self.a.process.args[0], "encode", "--as", "bob", "--to", "alice", "--node", self.c.url, "hello"],
+            [
+                self.a.process.args[0],
+                "encode",
+                "--as",
+                "bob",
+                "--to",
+                "alice",
+                "--privacy",
+                "off",
+                "--node",
+                self.c.url,
+                "hello",
+            ],
             env=self.cluster.environment(),
         )
         subprocess.run(

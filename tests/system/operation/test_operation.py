@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import unittest
+import unittest.mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from node import SOURCE, Node, binary
@@ -45,6 +46,9 @@ class ClusterConf(unittest.TestCase):
         self.assertNotEqual(again.returncode, 0)        # and never touches one that stands
         node.start()
         alice = envelope.Identity()
+        node.signet("id", "new", "stranger")
+        self.assertIn("--invitation", node.signet("id", "publish", "stranger", "--node", node.url, check=False).stderr)
+        node.signet("member", "add", alice.permalink.hex(), "--data", node.data)
         client = Client(node.address, alice, node_key=node.node_key)
         client.login()
         client.subscribe()
@@ -55,6 +59,22 @@ class ClusterConf(unittest.TestCase):
         client.close()
         self.assertEqual(node.stop(), 0)
         self.assertEqual(node.verify(), "verify OK")
+
+    def test_an_existing_cluster_and_its_restore_stay_open(self):
+        node = ShippedNode()
+        self.addCleanup(node.__exit__, None, None, None)
+        with unittest.mock.patch.object(ShippedNode, "command", Node.command):  # signet dev sets no policy
+            node.start()
+        node.signet("id", "new", "first")
+        node.signet("id", "publish", "first", "--node", node.url)
+        node.signet("backup", "backup", "--data", node.data)
+        node.stop()
+        node.signet("restore", "backup", "--data", "restored", "--new-keys")
+        for data in "data", "restored":
+            node.settings["node.data"] = data
+            node.start()
+            self.assertIn('"open"', node.signet("member", "admission", "--data", data, "--json").stdout)
+            node.stop()
 
     def test_a_mistyped_key_is_refused_with_a_suggestion(self):
         node = ShippedNode()

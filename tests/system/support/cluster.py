@@ -96,9 +96,11 @@ class Cluster(Workspace):
     """with Cluster("abc") as cluster: founded by these nodes, and started. cluster["a"] is one of them.
 
     settings: {"sessions": {"idle_s": 20}} and so on, for all. linked: whether nodes listen for other nodes.
+    The cluster admits anyone unless the settings name another policy.
     """
 
     directory_prefix = "signet-test-"
+    default_policy = {"admission": "open"}  # releases before 0.4.0 refuse this key, and are open without it
 
     def __init__(self, names, settings=None, started=True, linked=True):
         self.directory = temporary_directory(self.directory_prefix)
@@ -129,6 +131,8 @@ class Cluster(Workspace):
             return self.start(tries - 1)
         if ended:
             raise RuntimeError(f"nodes that ended: {[each.name for each in ended]}")
+        # A new cluster opens its listeners once it has a leader.
+        wait_for("all nodes listen", lambda: all(each.status().get("listening") for each in self.members), 60)
 
     def __enter__(self):
         try:
@@ -159,8 +163,9 @@ class Cluster(Workspace):
         return peer.link_address
 
     def configuration(self, own):
-        lines = ["[cluster]", f'id = "{self.id}"']
-        for section, keys in self.settings.items():
+        lines = []
+        cluster = {"id": self.id, **self.default_policy, **self.settings.get("cluster", {})}
+        for section, keys in {**self.settings, "cluster": cluster}.items():
             lines += [f"[{section}]"] + [f"{key} = {json.dumps(value)}" for key, value in keys.items()]
         for each in self.members:
             lines += [f"[nodes.{each.name}]", f'data = "{each.data}"']

@@ -22,7 +22,7 @@ json healthy() {
           {"listening", {"mqtt://127.0.0.1:1883"}},
           {"replica",
            {{"role", "leader"}, {"leader", "a"}, {"leads_surely", true}, {"committed_index", 5'000}, {"applied_index", 5'000},
-            {"map_used_bytes", 10}, {"map_bytes", 100}, {"disk_low", false}, {"waiting_to_join", json::array()}}},
+            {"level", 4}, {"map_used_bytes", 10}, {"map_bytes", 100}, {"disk_low", false}, {"waiting_to_join", json::array()}}},
           {"cluster_members", {{{"node", "b"}, {"linked", true}, {"lag", 3}}}},
           {"seals", {{"size", 10}, {"lag_s", 2.5}}},
           {"bots", {{{"name", "echo"}, {"dead_letters", 0}, {"here", {{"phase", "working"}, {"host", "ready"}, {"last_cause", "a handler failed"}}}}}},
@@ -66,6 +66,7 @@ BOOST_AUTO_TEST_CASE(who_serves_no_clients_says_why_and_what_to_do) {
   BOOST_TEST(text("/replica/leads_surely", false).starts_with("not ready: leader without a leader or a majority"));
   BOOST_TEST(text("/replica/role", "removed").starts_with("not ready: removed from the cluster; stop this node"));
   BOOST_TEST(text("/replica/leader", "").find("signet cluster status") != std::string::npos);
+  BOOST_TEST(text("/replica/level", 3).starts_with("not ready: the log is at cluster feature level 3"));
   BOOST_TEST(text("/replica/applied_index", 3'999).starts_with("not ready: 1001 entries behind"));
   BOOST_TEST(text("/listening", json::array()).starts_with("not ready: not listening"));
   BOOST_TEST(text("/replica", json::object()).starts_with("not ready: the replica does not answer"));

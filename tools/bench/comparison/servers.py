@@ -62,6 +62,8 @@ class Signet(Node):
 
 
 class ThreeNodes(Cluster):
+    default_policy: dict[str, str] = {}  # `program` may be too old for the key
+
     def __init__(self, program: str | None = None) -> None:
         self.program = program
         super().__init__(
@@ -72,10 +74,9 @@ class ThreeNodes(Cluster):
         for each in self.members:
             each.program = self.program
         super().start(tries)
-        for each in self.members:
-            each.wait_until_listening(each.mqtt)
         # Until the feature level has risen, the nodes run the protocol of an earlier release.
         wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.members))
+        self.signet("member", "admission", "open", "--data", self.leader().data)
         self.leader().lift_quotas(check=False)
 
 

@@ -3,6 +3,7 @@
 #include "storage/metadata/rows.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/ask_store.hpp"
+#include "storage/views/read.hpp"
 #include "storage/views/roster.hpp"
 
 namespace signet {
@@ -18,13 +19,15 @@ logged_setup read_logged_setup(const bucket_user& node) {
   const auto& settings = node.settings;
   const auto has_link = [](const cluster_node& each) { return !each.link.empty(); };
   logged_setup out{static_cast<std::size_t>(std::ranges::count_if(settings.nodes, has_link)),
-                   settings.admission.empty() || settings.admission == "open"};
+                   settings.admission == "open"};
   const auto read = [&](const storage::read_txn& txn) {
     const auto votes = [](const auto& each) { return each.role == raft::member_role::voter; };
     if (const auto all = storage::find_members(txn); all && !all->members.empty())
       out.voters = static_cast<std::size_t>(std::ranges::count_if(all->members, votes));
     if (storage::has_roster_rules(txn))
       out.is_open = storage::read_roster_rules(txn).admission == admission_rule::open;
+    else if (settings.admission.empty()) // only a new cluster gets the default policy
+      out.is_open = storage::find_cluster(txn).has_value();
     out.backups_expire = storage::read_retention(txn).rules.backups != 0;
     return out;
   };

@@ -126,7 +126,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     node.stop();
     return report(beside.error(), flags);
   }
-  const bool is_restored = settings.admission.empty() || std::filesystem::exists(settings.data / storage::restore_note_name);
+  const bool is_restored = std::filesystem::exists(settings.data / storage::restore_note_name);
+  const auto invite = "signet member invite --data " + std::filesystem::absolute(settings.data).string();
   const auto gateway_urls = *beside ? (*beside)->listening() : std::vector<std::string>{};
   if (flags.json) {
     nlohmann::json ready{{"ready", !urls.empty()}, {"node", settings.name}, {"cluster", node.cluster().hex()},
@@ -134,6 +135,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
                          {"listening", urls}, {"console", node.console()}, {"bots", bots}};
     if (dev && !node.console().empty())
       ready["console_link"] = node.console_link();
+    if (node.lacks_invitations())
+      ready["next"] = invite;
     if (with_gateway)
       ready["gateway"] = gateway_urls;
     print(ready);
@@ -152,6 +155,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     if (node.joining())
       std::cout << "  it serves no clients until it has joined; on a node of the cluster, run: signet cluster add "
                 << settings.name << " --data DATA\n";
+    if (node.lacks_invitations())
+      std::cout << "  this cluster admits people by invitation; to invite somebody, run: " << invite << "\n";
     for (const auto& [name, who] : bots.items())
       std::cout << "  bot " << name << " is " << who.get<std::string>() << "\n";
     if (const auto url = urls.empty() ? std::string{} : urls.front().get<std::string>(); dev && !url.empty() && url != "mqtt://127.0.0.1:1883")
@@ -316,7 +321,8 @@ void add_node_commands(CLI::App& app, invocation& call) {
         settings.sources[key] = flag;
     const auto unlocked = unlock_node(settings);
     const auto ports = flags->with_gateway ? std::optional{flags->gateway} : std::nullopt;
-    call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}}, call.flags, true, ports)
+    call.code = unlocked ? run_node(settings, {.found_if_absent = true, .config = {}, .is_open_by_default = true},
+                                    call.flags, true, ports)
                          : report(unlocked.error(), call.flags);
   });
 

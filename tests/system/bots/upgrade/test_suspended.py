@@ -66,7 +66,7 @@ class Suspended(Operating):
         cluster = self.cluster = self.enterContext(Cluster("abc"))
         self.signet, self.node, self.here = cluster.signet, cluster["a"], cluster.directory
         self.serving(*cluster.members)
-        wait_for("feature level 3", lambda: all(each.replica().get("level") == 3 for each in cluster.members))
+        wait_for("feature level 4", lambda: all(each.replica().get("level") == 4 for each in cluster.members))
         self.meet()
         self.deploy_banks(previous, False)
         self.transfer()
@@ -80,7 +80,7 @@ class Suspended(Operating):
         for node in cluster.members:
             node.stop()
             self.serving(*cluster.members)
-        wait_for("feature level 4", lambda: all(each.replica().get("level") == 4 for each in cluster.members))
+        wait_for("feature level 5", lambda: all(each.replica().get("level") == 5 for each in cluster.members))
         self.deploy_banks(pathlib.Path(newer).parent, True)
         for bank in BANKS:
             self.assertEqual([each["pinned"] for each in self.order("bot", "releases", bank)[0]], [1, 0])

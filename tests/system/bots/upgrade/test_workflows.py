@@ -13,7 +13,7 @@ from cluster import wait_for  # noqa: E402
 from operating import Operating  # noqa: E402
 
 # In a key, G is a group with a timeout, S a short sleep and R a step. Other letters are effects, and x fails during the upgrade.
-JOBS = ["axSb", "aSxb", "aGb", "cGx", "dSxG"]
+JOBS = ["axSb", "aSxb", "aRGb", "cGx", "dSxG"]
 PROGRAM = """
 import socket, signet_bot
 bot = signet_bot.Bot("{name}", network=True)
@@ -73,7 +73,7 @@ class Workflows(Operating):
         self.enterContext(unittest.mock.patch.dict(os.environ, SIGNET_BINARY=os.environ["SIGNET_PREVIOUS"] + "/signet"))
         self.start_service()
         self.found("abc")
-        self.wait_for_level(3)
+        self.wait_for_level(4)
         self.deploy("jobs")
         self.send("alice", "jobs", "G")
         wait_for("the gates", lambda: self.inbox("alice"))
@@ -86,25 +86,19 @@ class Workflows(Operating):
         for node in self.cluster.members:
             node.stop()
             self.serving(*self.cluster.members)
-            if node is self.node:  # a step fails visibly in a mixed cluster, and can be retried afterwards
-                self.assertIn("feature level 4", self.try_order("invocation", "list").stderr)
-                self.deploy("early")
-                self.send("alice", "early", "R")
-                wait_for("a dead letter", lambda: self.order("bot", "dead-letters", "early")[0])
-        self.wait_for_level(4)
+        self.wait_for_level(5)
         states = {each["actor"]: each["state"] for each in self.order("invocation", "list", "jobs")[0]["invocations"]}
         self.assertEqual((states["job/" + JOBS[-1]], set(states.values()) - {"retrying"}), ("retrying", {"calling"}))
-        self.order("bot", "retry", "early", "--all")
         self.deploy("jobs")
         for job in JOBS[-2:]:  # the new SDK resumes the journals of the old one
             self.order("bot", "move", "jobs", "--actor", "job/" + job)
         self.is_up.set()
         self.order("actor", "resume", "jobs", "gate/closed")
 
-        wait_for("the replies", lambda: len(self.inbox("alice")) >= len(JOBS) + 2, 150)
+        wait_for("the replies", lambda: len(self.inbox("alice")) >= len(JOBS) + 1, 150)
         self.assertEqual(self.order("invocation", "list")[0]["invocations"], [])
-        self.assertCountEqual(self.inbox("alice"), ["G", "R", *JOBS])
-        expected = {(job, name): 1 for job in ["R", *JOBS] for name in job if name not in "GS"}
+        self.assertCountEqual(self.inbox("alice"), ["G", *JOBS])
+        expected = {(job, name): 1 for job in JOBS for name in job if name not in "GS"}
         self.assertEqual(collections.Counter(each[:2] for each in self.requests if each[3]), expected)
         self.assertEqual(len({each[:3] for each in self.requests}), len(expected), "each effect has one key")
         for node in self.cluster.members:
