@@ -13,6 +13,9 @@
 namespace signet::cli {
 namespace {
 
+/// After so many payloads in a row that cannot be decoded, the input is taken for something else.
+constexpr std::size_t undecodable_max = 16;
+
 /// Each call returns false if something in the payload does not verify.
 struct payload_printer {
   const home& where;
@@ -102,6 +105,7 @@ int decode(const message_flags& flags, const common_flags& common) {
   payload_printer printer{where, common};
   payload_stream stream;
   bool good = true;
+  std::size_t undecodable = 0;
   std::string digits;
   std::array<char, 65'536> buffer;
   for (ssize_t size = 0; (size = ::read(STDIN_FILENO, buffer.data(), buffer.size())) != 0;) {
@@ -115,6 +119,11 @@ int decode(const message_flags& flags, const common_flags& common) {
     while (const auto payload = stream.next()) {
       if (!*payload)
         report(payload->error(), common);
+      undecodable = *payload ? 0 : undecodable + 1;
+      if (undecodable == undecodable_max)
+        return report({ec::malformed, "the rest of standard input was not read; pipe in the payloads of "
+                                      "signet/v1/inbox, receipts, session or identity"},
+                      common);
       good = *payload && std::visit(printer, **payload) && good;
       std::cout.flush();
     }

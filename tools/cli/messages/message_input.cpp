@@ -13,15 +13,33 @@
 namespace signet::cli {
 namespace {
 
-result<std::string> read_standard_input() {
+/// Lines that are read whole: more than the largest batch takes in UTF-16.
+constexpr std::size_t whole_lines_bytes_max = 4 << 20;
+/// All repetitions are in memory at once.
+constexpr std::size_t repeated_bytes_max = 1 << 30;
+
+/// Stops as soon as the input exceeds `bytes_max`.
+result<std::string> read_standard_input(std::size_t bytes_max, std::string_view advice) {
   std::string out;
   std::array<char, 65'536> chunk{};
   for (ssize_t size = 0; (size = ::read(STDIN_FILENO, chunk.data(), chunk.size())) != 0;) {
     if (size < 0 && errno != EINTR)
       return io_failure("reading standard input; nothing was sent");
     out.append(chunk.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+    if (out.size() > bytes_max)
+      return fail(ec::too_large, "standard input exceeds " + std::to_string(bytes_max) +
+                                     " bytes, so nothing was sent; " + std::string{advice});
   }
   return out;
+}
+
+result<std::string> input_of(const message_flags& flags) {
+  if (flags.lines)
+    return read_standard_input(whole_lines_bytes_max, "split it, or use signet send --lines without --count");
+  if (flags.text == "-")
+    return read_standard_input(body_bytes_max,
+                               "use signet send with --file FILE, or with --lines for a message per line");
+  return flags.text;
 }
 
 /// Reads nothing: a script may send an empty message while its own input is still open. `if_silent`: the answer for an
@@ -50,12 +68,16 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
     return fail(
         ec::configuration,
         R"(there is no TEXT, and standard input would be ignored. Give - to send standard input, or "" to send an empty message)");
-  const auto input = flags.lines || flags.text == "-" ? read_standard_input() : flags.text;
+  const auto input = input_of(flags);
   if (!input)
     return tl::make_unexpected(input.error());
   const auto once = flags.lines ? lines_of(*input, flags.type == "text") : std::vector{*input};
   if (!once)
     return fail(once.error(), once.error().context + ". Nothing was sent");
+  if (const auto count_max = repeated_bytes_max / (input->size() + (once->size() + 1) * sizeof(std::string));
+      flags.count > count_max)
+    return fail(ec::too_large,
+                "--count can be at most " + std::to_string(count_max) + " for this input; nothing was sent");
   std::vector<std::string> out;
   for (std::uint32_t i = 0; i < flags.count; ++i)
     out.insert(out.end(), once->begin(), once->end());
