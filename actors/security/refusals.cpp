@@ -21,6 +21,7 @@ constexpr advice_row advice_rows[] = {
      "signet member "
      "invite, or signet member add"},
     {"", "revoked_key", "this key is revoked; use a key from the newest version of the identity"},
+    {"", "invitation_expired", "this device invitation has expired; make a new one on a device of the identity"},
     {"", "wrong_key_purpose", "use a key that was published for signing"},
     {"login_failed", "will",
      "connect without a will: a message that is signed in advance would have a stale sequence number"},

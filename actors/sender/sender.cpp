@@ -7,6 +7,7 @@
 #include "messages/entries/entries.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "messages/security_events.hpp"
+#include "storage/retention/device_invitations.hpp"
 #include "storage/views/read.hpp"
 
 #include <fmt/chrono.h>
@@ -88,7 +89,10 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
   {
     auto txn = services_.store->read();
     switch (storage::judge_key(txn, author_, signer, key_purpose::sign)) {
-      case ec::ok: break;
+      case ec::ok:
+        if (storage::is_expired_invitation(txn, author_, signer, services_.clock->wall()))
+          barred = outcome_code::revoked_key;
+        break;
       case ec::wrong_key_purpose: barred = outcome_code::wrong_key_purpose; break;
       case ec::revoked_key: barred = outcome_code::revoked_key; break;
       default:

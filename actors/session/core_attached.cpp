@@ -1,6 +1,7 @@
 // What an attached client may say, packet by packet.
 
 #include "actors/session/core.hpp"
+#include "actors/session/invitation_rules.hpp"
 
 #include "messages/envelope/identity.hpp"
 #include "storage/seals/seal_json.hpp"
@@ -234,8 +235,14 @@ void session_core::take_identity_request(std::uint64_t slot, bytes_view payload)
     }
     if (version->is_first() && !around_.gate.may_create_identity(now_.steady))
       return limited();
+    // After a restore, a device of the identity may publish again what an invitation had signed in time.
+    const bool is_own = version->permalink() == key_.identity;
+    if (!is_own && rests_on_expired_invitation(around_.reads, *version, now_.wall))
+      return answer(ec::revoked_key, reason_code::not_authorized);
+    if (is_own && leaves_only_invitations(around_.reads, *version, key_.device, now_.wall))
+      return answer(ec::not_authorized, reason_code::not_authorized);
     publications_.push_back({slot, request->correlation, version->permalink()});
-    put(out::publish_identity{slot, std::move(publish->version), version->permalink() == key_.identity});
+    put(out::publish_identity{slot, std::move(publish->version), is_own});
     return;
   }
 

@@ -1,6 +1,7 @@
 // Before the client is attached: CONNECT, the proof, the entry that opens the session, the old connection.
 
 #include "actors/session/core.hpp"
+#include "actors/session/invitation_rules.hpp"
 #include "actors/delivery/unwritten.hpp"
 
 #include <array>
@@ -36,11 +37,11 @@ void session_core::log_in(const disproved& why) {
   refuse_login(why.detail);
 }
 
-/// Two reasons are told. Both lie behind a signature that holds, and say nothing of anybody else.
+/// Three reasons are told. All lie behind a signature that holds, and say nothing of anybody else.
 void session_core::refuse_login(std::string_view why) {
   const bool banned = why == name(ec::banned);
   auto refusal = make_refusal(banned && v5() ? reason_code::banned : reason_code::not_authorized, facts_.version, now_.wall);
-  if (v5() && (banned || why == name(ec::not_invited)))
+  if (v5() && (banned || why == name(ec::not_invited) || why == invitation_expired))
     refusal.props.add(property_id::reason_string, std::string{why});
   put(out::send{std::move(refusal)});
   close_silently();

@@ -46,6 +46,8 @@ class session_reads {
 public:
   virtual ~session_reads() = default;
   virtual std::optional<key_standing> find_key(const public_key& key) = 0;
+  /// As storage::find_invitation_expiry.
+  virtual std::optional<wall_ms> find_invitation_expiry(const permalink&, const public_key&, wall_ms) { return std::nullopt; }
   /// The row of this client id, whichever device opened it last.
   virtual std::optional<session_standing> find_session(const permalink& identity, const std::string& client_id) = 0;
   virtual connection_standing find_standing(const session_key& of) { return {find_session(of.identity, of.client_id), find_key(of.device)}; }

@@ -1,5 +1,6 @@
 #include "actors/session/proof.hpp"
 
+#include "actors/session/invitation_rules.hpp"
 #include "messages/envelope/invitation.hpp"
 
 #include <algorithm>
@@ -54,6 +55,15 @@ wall_ms proof_end(const session_settings& settings, wall_ms now) {
   return wall_ms{value(now) + std::uint64_t{settings.absolute_s} * 1000};
 }
 
+/// A session of an unused invitation ends when the invitation does, unless it is renewed after the invitation's use.
+proof_verdict limit_to_invitation(proven who, const proof_attempt::means& with) {
+  const auto expiry = with.reads.find_invitation_expiry(who.key.identity, who.key.device, with.now.wall);
+  if (expiry && *expiry <= with.now.wall)
+    return refuse_blameless(invitation_expired, who.key.identity, who.key.device);
+  who.expires = std::min(who.expires, expiry.value_or(who.expires));
+  return who;
+}
+
 } // namespace
 
 // ---- enhanced authentication ----------------------------------------------------------------------------------------
@@ -96,7 +106,7 @@ proof_attempt::next proof_attempt::judge(by_login& it, const signature_findings&
   out.key = {who, device, it.transcript.client_id};
   out.expires = proof_end(with.context.settings, with.now.wall);
   if (standing)
-    return out;
+    return limit_to_invitation(std::move(out), with);
   out.identity = std::move(it.given->identity);
   out.invitation = it.invitation;
   return hand_in(std::move(out), with);
@@ -146,7 +156,7 @@ proof_attempt::next proof_attempt::judge(by_token& it, const signature_findings&
   if (!claims.reusable)
     out.token.nonce = claims.nonce;
   if (standing)
-    return out;
+    return limit_to_invitation(std::move(out), with);
   out.identity = claims.identity;
   out.invitation = invitation_hash(claims.invitation);
   return hand_in(std::move(out), with);
@@ -173,6 +183,8 @@ proof_verdict proof_attempt::judge_identity(const signature_findings& found, con
     return refuse("foreign_identity", key.identity, key.device);
   if (with.reads.is_banned(key.identity))
     return refuse_blameless(name(ec::banned), key.identity, key.device);
+  if (rests_on_expired_invitation(with.reads, *found.identity, with.now.wall))
+    return refuse_blameless(invitation_expired, key.identity, key.device);
   return std::move(*newcomer_);
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/session/request_context.hpp"
 #include "storage/retention/copies.hpp"
+#include "storage/retention/device_invitations.hpp"
 #include "storage/retention/restores.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
@@ -91,6 +92,8 @@ void announce_key(request_context& context, const client_request& request) {
   if (!context.admit(context.key_announcements, request))
     return;
   const auto txn = context.services.disk->read();
+  if (storage::is_expired_invitation(txn, record->who, record->device, context.services.clock->wall()))
+    return request.answer(ec::revoked_key);
   if (const auto code = storage::validate_reader_record(txn, *record);
       code != ec::ok || std::ranges::count(storage::read_readers(txn, request.who), *record) > 0)
     return request.answer(code);

@@ -1,6 +1,7 @@
 #include "actors/session/stored_reads.hpp"
 
 #include "actors/delivery/puller.hpp"
+#include "storage/retention/device_invitations.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
@@ -21,6 +22,10 @@ std::optional<key_standing> stored_reads::find_key(const public_key& key) {
   if (!row)
     return std::nullopt;
   return key_standing{row->identity, row->purpose == key_purpose::sign, !row->stands(), storage::read_person(txn(), row->identity).banned};
+}
+
+std::optional<wall_ms> stored_reads::find_invitation_expiry(const permalink& who, const public_key& key, wall_ms now) {
+  return storage::find_invitation_expiry(txn(), who, key, now);
 }
 
 std::optional<session_standing> stored_reads::find_session(const permalink& identity, const std::string& client_id) {

@@ -18,6 +18,7 @@ public:
   void release() { txn_.reset(); }
 
   std::optional<key_standing> find_key(const public_key& key) override;
+  std::optional<wall_ms> find_invitation_expiry(const permalink& who, const public_key& key, wall_ms now) override;
   std::optional<session_standing> find_session(const permalink& identity, const std::string& client_id) override;
   connection_standing find_standing(const session_key& of) override;
   inbox_position cursor_of(const permalink& identity, const public_key& device) override;

@@ -77,4 +77,21 @@ wall_ms keys_stale_before(const read_txn& txn, wall_ms now) {
   return wall_ms{restore_ms - std::min(restore_ms, encryption_key_lifetime_ms + encryption_key_grace_ms)};
 }
 
+wall_ms expiry_after_restores(const read_txn& txn, wall_ms expiry, std::uint64_t lifetime_ms, wall_ms now) {
+  struct restore {
+    std::optional<wall_ms> backup_time;
+    wall_ms time;
+  };
+  std::vector<restore> restores;
+  if (is_restore_unrecorded(txn))
+    restores.push_back({time_of_restored_backup(txn), now});
+  for (auto each = find_newest_event(txn, security_kind::restore); each; each = find_previous_restore(txn, *each))
+    restores.push_back({backup_time_in(each->event.detail), each->event.time});
+  std::ranges::reverse(restores);
+  for (const auto& each : restores)
+    if (each.backup_time.value_or(wall_ms{}) < expiry)
+      expiry = std::max(expiry, wall_ms{value(each.time) + lifetime_ms});
+  return expiry;
+}
+
 } // namespace signet::storage

@@ -18,5 +18,8 @@ wall_ms last_restore_time(const read_txn& txn, wall_ms now);
 /// A key announcement from before this time may name a key that its device deleted in a period that a restore has
 /// rolled back. Such a device announces a newer key when it connects. 0: no restore has rolled back enough.
 wall_ms keys_stale_before(const read_txn& txn, wall_ms now);
+/// When something that was valid until `expiry` expires. Each restore of a backup that was taken before it had expired
+/// starts its lifetime again, because that restore may have rolled back its use.
+wall_ms expiry_after_restores(const read_txn& txn, wall_ms expiry, std::uint64_t lifetime_ms, wall_ms now);
 
 } // namespace signet::storage

@@ -1,7 +1,7 @@
 import { connect } from 'mqtt'
 import { decode, encode } from './capnp.js'
 import { equal, hex, join, random } from './crypto.js'
-import { SignetError } from './errors.js'
+import { SignetError, expiredInvitationError } from './errors.js'
 import { Pace } from './files/pace.js'
 import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
 import * as schema from './schema.js'
@@ -116,6 +116,7 @@ export class Connection {
     client.on('packetreceive', (packet) => {
       if (packet.cmd === 'puback' && packet.messageId in client.outgoing) this.#pubacks.set(packet.messageId, packet)
       if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster refused to admit this identity'))
+      if (packet.cmd === 'connack' && packet.properties?.reasonString === 'invitation_expired') this.#over(expiredInvitationError())
     })
     client.on('error', (/** @type {any} */ problem) => this.#over(this.#explain(problem.code, problem.message || problem.code, problem)))
     client.on('disconnect', ({ reasonCode, properties }) => {

@@ -9,7 +9,7 @@ const advice = {
   wrong_key_purpose: 'The key of this device is not a signing key. Please report this as a bug.',
   not_authorized: 'This identity or device is not permitted to do that.',
   fork: 'This store was restored or copied. Later messages are not affected; send this one again if it has not arrived. Never run two copies of a store.',
-  not_private: "If the nodes may read the message, send it with { privacy: 'off' }. Otherwise the recipient needs a client that can decrypt.",
+  not_private: "If the nodes may read the message, send it with { privacy: 'off' }. Otherwise the recipient must connect with a client that can decrypt, or run signet id publish NAME. With --privacy off, that command asks for plaintext.",
   file_missing: 'The file was deleted in the meantime. Send it again.',
   file_changed: 'Send the file again. If its content is unchanged, the upload resumes. In Node.js, only a file from fileAt() survives a restart.',
   aborted: 'No message was sent. The node deletes a partial upload.',
@@ -73,3 +73,6 @@ export class SignetError extends Error {
     Object.assign(this, others)
   }
 }
+
+export const expiredInvitationError = () =>
+  new SignetError('login_refused', 'The invitation has expired', { reason: 'expired', advice: 'Make a new one on your other device.' })

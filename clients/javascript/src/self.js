@@ -1,5 +1,5 @@
 import { base64, hex, join, keyPair, random, unbase64, unhex, unlock } from './crypto.js'
-import { SignetError } from './errors.js'
+import { SignetError, expiredInvitationError } from './errors.js'
 import { makeVersion } from './identity.js'
 import { readPaper } from './paper.js'
 import { notLoaded } from './parts.js'
@@ -34,6 +34,7 @@ export class Self {
     'directory',
     'groupSync',
     'inbox',
+    'invitations',
     'options',
     'ownDevices',
     'readers',
@@ -99,7 +100,10 @@ export class Self {
   }
 
   get login() {
-    const { entry, clientId } = this.stored
+    const { clientId, joined } = this.stored
+    // A device that was interrupted after it had published its own key no longer needs its invitation.
+    const isLate = Date.now() >= joined?.expires && this.identity.devices.includes(this.key)
+    const entry = isLate ? undefined : this.stored.entry
     return {
       permalink: unhex(this.permalink),
       device: entry ? pairOf(entry) : this.pair,
@@ -201,12 +205,7 @@ export class Self {
     const hasEntered = this.stored.entry
       ? this.identity.devices.includes(this.key)
       : readers.of(this.permalink).shown[this.key] > 1
-    if (hasEntered || clock.now < expires) return
-    // If the last device has signed out, nobody can make another invitation.
-    const { records } = readers.of(this.permalink)
-    if (this.identity.devices.every((/** @type {string} */ key) => readers.expiryOf(records[key]) !== undefined)) return
-    const advice = 'Make a new one on your other device.'
-    throw connection.drop(new SignetError('login_refused', 'The invitation has expired', { reason: 'expired', advice }))
+    if (!hasEntered && clock.now >= expires) throw connection.drop(expiredInvitationError())
   }
 
   /**
@@ -230,7 +229,8 @@ export class Self {
     }
     if (!devices.includes(this.key)) {
       const oldestFirst = directory.versions(this.permalink).flatMap((version) => version.devices)
-      const remove = isFull ? oldestFirst.find((each) => devices.includes(each) && each !== paper) : undefined
+      const removable = oldestFirst.filter((each) => devices.includes(each) && each !== paper)
+      const remove = isFull ? ((await this.#findInvitation(connection, removable)) ?? removable[0]) : undefined
       await this.change(connection, { add: this.pair, also: pairOf(entry), remove })
       if (remove) this.#parts.groupSync?.announceAll()
       // Another device may have saved since, and not yet for the new key.
@@ -240,6 +240,13 @@ export class Self {
     const since = lockKey ? { old: readers.inboxEnd, read: readers.inboxRead } : {}
     state.shred({})
     await this.keep({ entry: undefined, lockKey: undefined, joined: { ...since, ...joined, expires: undefined } })
+  }
+
+  /** The first of these keys that is an unused invitation. @param {Connection} connection @param {string[]} keys */
+  async #findInvitation(connection, keys) {
+    const { readers, invitations } = this.#parts
+    await readers.refresh(connection, [this.permalink])
+    for (const key of keys) if (await invitations.isUnused(connection, key)) return key
   }
 
   /** Publishes pending identity changes. Runs on each connection. @param {Connection} connection */
@@ -344,8 +351,6 @@ export class Self {
       if (add && !remove && previous.devices.length === devicesMax)
         throw new SignetError('too_large', `An identity has at most ${devicesMax} devices: remove one`)
       const devices = [...previous.devices.filter((each) => each !== remove), ...(add ? [hex(add.publicKey)] : [])]
-      if (devices.length === 0)
-        throw wrong('The last device of an identity cannot be removed; add another device or a recovery key first')
       const pairs = new Map(
         [...seeds.map(pairOf), add, also].filter(Boolean).map((pair) => [hex(pair.publicKey), pair])
       )

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { SignetError, memoryStore } from 'signet-client'
+import { Invitations } from '../src/devices/invitations.js'
 import { readSnapshot } from '../src/account/snapshot.js'
 import { Connection } from '../src/connection.js'
 import { keyPair, ready, unhex } from '../src/crypto.js'
@@ -59,6 +60,11 @@ test('the owner of a group recovers without history, and goes on as its owner', 
 test('the last device cannot be removed', async (t) => {
   const me = await messengers(t, node)()
   await assert.rejects(me.removeDevice(me.device), { code: 'invalid_argument', message: /The last device/ })
+  await me.addDevice()
+  await assert.rejects(me.removeDevice(me.device), { code: 'invalid_argument', message: /The last device/ })
+  // The node also refuses it to a client that does not check.
+  t.mock.method(Invitations.prototype, 'isUnused', async () => false)
+  await assert.rejects(me.removeDevice(me.device), { code: 'not_authorized' })
 })
 
 test('a recovery key brings back the history that a removed device gave it', async (t) => {
@@ -107,7 +113,7 @@ test('a recovery lists the disappearing messages that its history leaves out, un
   )
 })
 
-test('with a full device list, an invitation still works and a recovery removes the oldest device', async (t) => {
+test('with a full device list, an invitation still works and a recovery removes an unused one', async (t) => {
   const open = messengers(t, node)
   const phone = await open()
   const recoveryKey = await phone.makeRecoveryKey()
@@ -119,7 +125,7 @@ test('with a full device list, an invitation still works and a recovery removes 
   const { devices } = await found.lookup(found.permalink)
   assert.deepEqual(
     [devices.length, ...[phone, invited, found].map(({ device }) => devices.includes(device))],
-    [14, false, true, true]
+    [14, true, true, true]
   )
   await found.send(found.permalink, 'to all devices')
   await has(invited, 'to all devices')

@@ -7,9 +7,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { base64, hex, join as joinBytes, keyPair, readingPair, unbase64, unhex } from '../src/crypto.js'
+import { Invitations } from '../src/devices/invitations.js'
 import { GroupKeys } from '../src/groups/group-keys.js'
 import { Posts } from '../src/groups/posts.js'
+import { makeVersion } from '../src/identity.js'
 import { Readers } from '../src/readers.js'
+import { textOf } from '../src/values.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server, findFaketime } from './lifecycle/server.js'
 import { changeAnswers, has, messengers, rowsOf, texts, watchDevices } from './messengers.js'
@@ -367,20 +371,38 @@ test('an unused invitation expires for senders, for its holder and in the identi
   await open({ identity: await again.addDevice(), store: late })
 })
 
-for (const options of [{ messenger: true }, { privacy: 'off' }]) {
-  test(`an expired invitation opens an identity that has only invitations: ${JSON.stringify(options)}`, async (t) => {
-    const open = peopleAt(t, node, options)
-    const phone = (await open()).on('error', () => {})
-    await phone.addDevice()
-    const identity = await phone.addDevice()
-    await phone.removeDevice(phone.device)
-    await phone.close()
-    await pass(8)
-    const [laptop, friend] = [await open({ identity }), await open()]
-    await friend.send(phone.permalink, 'hello')
-    assert.equal((await new Promise((resolve) => laptop.on('message', resolve))).text, 'hello')
-  })
-}
+test('a node refuses an expired invitation and everything that its key signs, whoever submits it', async (t) => {
+  const open = peopleAt(t, node)
+  const deviceOf = watchDevices(t)
+  const phone = await open()
+  const { seed, update } = JSON.parse(textOf(unbase64(await phone.addDevice())))
+  const identity = await phone.addDevice({ expiresInMs: 30 * dayMs })
+  await phone.close()
+  await pass(8)
+  // No device removes the invitation, and its holder does not check the expiry.
+  t.mock.method(Invitations.prototype, 'removeExpired', async () => {})
+  const withoutExpiry = base64(joinBytes(JSON.stringify({ permalink: phone.permalink, seed })))
+  await assert.rejects(open({ identity: withoutExpiry }), { code: 'login_refused', reason: 'expired' })
+
+  const [pair, updateKey] = [keyPair(unhex(seed)), keyPair(unhex(update))]
+  const other = deviceOf(await open())
+  const connection = await other.attachment.attached()
+  const previous = (await other.directory.fetch(connection, unhex(phone.permalink))).at(-1)
+  const keys = [
+    { purpose: 'update', pair: updateKey },
+    ...[pair, keyPair()].map((each) => ({ purpose: 'sign', pair: each }))
+  ]
+  const { bytes } = makeVersion({ keys, previous, updateKey, equals: true })
+  await assert.rejects(other.directory.publish(connection, unhex(phone.permalink), bytes), { code: 'revoked_key' })
+  const [late, store] = [keys[2].pair, memoryStore()]
+  const stored = { permalink: phone.permalink, seeds: [hex(late.seed)], unpublished: base64(bytes), clientId: 'late' }
+  await store.write({ identity: JSON.stringify(stored) })
+  await assert.rejects(open({ store }), { code: 'login_refused', reason: 'expired' })
+
+  const laptop = deviceOf(await open({ identity }))
+  const announced = laptop.keys.publish(await laptop.attachment.attached(), pair, readingPair(), 2)
+  await assert.rejects(announced, { code: 'revoked_key' })
+})
 
 test('a device without encryption is no unused invitation, even if it has had no message', async (t) => {
   const open = peopleAt(t, node, { privacy: 'off' })

@@ -508,6 +508,22 @@ test('an identity that was created after the backup is published again', async (
   assert.deepEqual(await (await open({ store: laptop })).lookup(first.permalink), before)
 })
 
+test('a restore does not renew an invitation that had expired before the backup', async (t) => {
+  const { open, backUp, restore } = await start(t)
+  const phone = await open()
+  const valid = await phone.addDevice()
+  const { publish } = ReadingKeys.prototype
+  t.mock.method(ReadingKeys.prototype, 'publish', function (connection, signer, pair, step, time, minutes = 0) {
+    return publish.call(this, connection, signer, pair, step, time - 2 * minutes * 60000, minutes)
+  })
+  const expired = await phone.addDevice()
+  await phone.close()
+  backUp()
+  await restore()
+  await assert.rejects(open({ identity: expired }), { code: 'login_refused', reason: 'expired' })
+  await open({ identity: valid })
+})
+
 test('a device whose invitation a restore has rolled back skips no message', async (t) => {
   const { open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore()]

@@ -106,6 +106,11 @@ export class Invitations {
     return answer?.acknowledged === undefined ? undefined : answer.acknowledged > 0 || answer.lanes.length > 0
   }
 
+  /** @param {Connection} connection @param {string} key */
+  async isUnused(connection, key) {
+    return this.expiryOf(key) !== undefined && !(await this.wasUsed(connection, key))
+  }
+
   /** The node must have been asked about this identity on this connection. @param {Connection} connection */
   async removeExpired(connection) {
     const { self, clock, state } = this.#parts

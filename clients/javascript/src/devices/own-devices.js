@@ -1,7 +1,7 @@
 import { withConnection } from '../attachment.js'
 import { unhex } from '../crypto.js'
 import { presenceType } from '../signals.js'
-import { ignoring, unique } from '../values.js'
+import { ignoring, unique, wrong } from '../values.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
@@ -57,9 +57,9 @@ export class OwnDevices {
           isInterrupted: recoveryKeys.isUnreturned(key)
         }
       const expires = invitations.expiryOf(key)
-      return expires === undefined || (await invitations.wasUsed(connection, key))
-        ? { key, kind: 'device' }
-        : { key, kind: 'invitation', expires }
+      return (await invitations.isUnused(connection, key))
+        ? { key, kind: 'invitation', expires }
+        : { key, kind: 'device' }
     }
     const oldestFirst = unique(versions.flatMap((/** @type {any} */ each) => each.devices))
     return Promise.all(oldestFirst.filter((key) => devices.includes(key)).map(describe))
@@ -86,6 +86,11 @@ export class OwnDevices {
   /** @param {Connection} connection */
   async #removeThisDevice(connection) {
     const { groupSync, account, self, sender } = this.#parts
+    const others = (await this.list(connection)).filter(({ key }) => key !== self.key)
+    if (others.every(({ kind, isInterrupted }) => kind === 'invitation' || isInterrupted))
+      throw wrong(
+        'The last device of an identity cannot be removed, and an unused invitation is no device; add another device or a recovery key first'
+      )
     // No other device may be left to do this afterwards.
     const links = await groupSync?.announceAll()
     await account.save(connection, self.key)
