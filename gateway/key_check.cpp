@@ -6,7 +6,8 @@ namespace signet::gateway {
 namespace {
 
 /// An identity that the cluster does not know is left to the check for erasures.
-result<bool> needs_announcement(const client_core::own_identity& who, client_core::client& node) {
+result<bool> needs_announcement(const client_core::own_identity& who, const std::string& privacy,
+                                client_core::client& node) {
   return node.ask_json("readers", {{"people", {who.who().hex()}}}).map([&](const auto& answer) {
     const nlohmann::json& fields = answer.fields;
     const auto& person = fields.at("people").at(0);
@@ -15,8 +16,11 @@ result<bool> needs_announcement(const client_core::own_identity& who, client_cor
     const auto keys = client_core::load_encryption_keys(who, node.node().cluster);
     const auto is_current = [&](const nlohmann::json& text) {
       const auto record = parse_reader(from_base64url(text.get<std::string>()).value_or(bytes{}));
-      return record && keys && !keys->empty() && record->key == keys->back().key && record->time >= stale_before &&
-             record->step >= step_min;
+      if (!record || record->step < step_min)
+        return false;
+      if (privacy == "off")
+        return !record->can_read();
+      return keys && !keys->empty() && record->key == keys->back().key && record->time >= stale_before;
     };
     const auto versions = person.at("versions").size();
     const auto& records = person.at("records");
@@ -24,9 +28,9 @@ result<bool> needs_announcement(const client_core::own_identity& who, client_cor
   });
 }
 
-status log_in_and_announce(account_connection& connection) {
+status log_in_and_announce(account_connection& connection, const std::string& privacy) {
   const auto done = connection.nodes.run([&](client_core::client& node) {
-    return client_core::announce_encryption_key(connection.where, connection.who, node);
+    return client_core::announce_for_privacy(connection.where, connection.who, node, privacy);
   });
   return done.map_error([&](const error& why) {
     connection.warn("the encryption key of this account is not announced: " + render(why));
@@ -46,15 +50,15 @@ status key_check::step(client_core::client& node) {
     const auto account = unchecked_.back();
     unchecked_.pop_back();
     const auto config = account->config();
-    if (!config || config->settings.privacy == "off")
+    if (!config)
       continue;
     const auto connection = account_connection::open(access_, config->name);
-    const auto is_needed = connection ? needs_announcement((*connection)->who, node) : false;
+    const auto is_needed = connection ? needs_announcement((*connection)->who, config->settings.privacy, node) : false;
     if (!is_needed)
       return tl::make_unexpected(is_needed.error());
     if (!*is_needed)
       continue;
-    if (const auto announced = log_in_and_announce(**connection); !announced) {
+    if (const auto announced = log_in_and_announce(**connection, config->settings.privacy); !announced) {
       next_login_ = in(pause_after_failure);
       if (!is_account_refused(announced.error()))
         unchecked_.insert(unchecked_.begin(), account);

@@ -9,8 +9,10 @@
 namespace signet::client_core {
 
 /// Saves the lane only if the new messages fit into one batch. The caller holds the lock of the identity's lanes.
-/// The node of `options` is asked where the lane ends, if it can be reached.
+/// The node of `options` is asked for the recipient's keys and for the end of the lane. If it cannot be reached, only
+/// plaintext can be exported: with privacy off, or to a bot that this home knows. `privacy` is as for choose_readers().
 result<built_batch> export_batch(const own_lane& place, std::span<const unsigned_message> messages,
-                                 const client_options& options, const warning_handler& warn);
+                                 const std::string& privacy, const client_options& options,
+                                 const warning_handler& warn);
 
 } // namespace signet::client_core

@@ -6,7 +6,9 @@
 namespace signet::client_core {
 namespace {
 
-constexpr std::array<std::string_view, 4> ways_to_read{"unknown", "signet", "stock client", "no key"};
+std::string_view word_for(reads_with how) { return how == reads_with::no_key ? "no key" : "signet"; }
+
+bytes read_word(const own_identity& who) { return read_file(who.directory / "reads-with", 64).value_or(bytes{}); }
 
 /// By the time at which they were made.
 using key_files = std::map<std::uint64_t, std::filesystem::path>;
@@ -80,25 +82,9 @@ result<encryption_key> current_encryption_key(const own_identity& who, const clu
   return make_encryption_key(who, cluster, files, now);
 }
 
-} // namespace
-
-reads_with how_it_reads(const own_identity& who) {
-  const auto said = read_file(who.directory / "reads-with", 64).value_or(bytes{});
-  const auto* found = std::ranges::find(ways_to_read, as_text(said));
-  return found == ways_to_read.end() ? reads_with::stock_client : static_cast<reads_with>(found - ways_to_read.begin());
-}
-
-status note_how_it_reads(const own_identity& who, reads_with how) {
-  return how == how_it_reads(who)
-             ? status{}
-             : write_file(who.directory / "reads-with", as_bytes(ways_to_read.at(static_cast<std::size_t>(how))), true);
-}
-
-status announce_encryption_key(const home& where, const own_identity& who, client& node) {
+/// `avoids_new_key`: a device without an announced key asks for plaintext, and one with a key keeps it.
+status announce(const home& where, const own_identity& who, client& node, bool avoids_new_key) {
   const auto& cluster = node.node().cluster;
-  const bool reads = how_it_reads(who) <= reads_with::signet;
-  if (!reads && encryption_key_files(who, cluster).empty())
-    return {};
   // Without the lock, each connection of the identity would replace a key that is due.
   const auto held = home::lock_briefly(who.directory);
   const auto device = held.and_then([&](const home::lock&) { return where.load_key(who, key_purpose::sign); });
@@ -107,6 +93,7 @@ status announce_encryption_key(const home& where, const own_identity& who, clien
     return found.map([](const readers_found&) {});
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
+  const bool reads = how_it_reads(who) == reads_with::signet && (!avoids_new_key || record.can_read());
   const wall_ms now{cluster_time_or_local(*found)};
   const auto key = reads ? current_encryption_key(who, cluster, record, value(now)) : encryption_key{};
   if (!key)
@@ -126,6 +113,26 @@ status announce_encryption_key(const home& where, const own_identity& who, clien
     if (made != files.rbegin()->first && found->cluster_time_ms != 0)
       note_key_end(file, {value(local_time()), found->cluster_time_ms});
   return {};
+}
+
+} // namespace
+
+reads_with how_it_reads(const own_identity& who) {
+  return as_text(read_word(who)) == word_for(reads_with::no_key) ? reads_with::no_key : reads_with::signet;
+}
+
+status note_how_it_reads(const own_identity& who, reads_with how) {
+  return as_text(read_word(who)) == word_for(how)
+             ? status{}
+             : write_file(who.directory / "reads-with", as_bytes(word_for(how)), true);
+}
+
+status announce_encryption_key(const home& where, const own_identity& who, client& node) {
+  return announce(where, who, node, false);
+}
+
+status announce_for_privacy(const home& where, const own_identity& who, client& node, std::string_view privacy) {
+  return announce(where, who, node, privacy == "off");
 }
 
 bool try_announce_encryption_key(const home& where, const own_identity& who, client& node,

@@ -3,21 +3,23 @@
 //
 //   HOME/identities/NAME/reading/CLUSTER-TIME   a secret key, made at that time; 0600
 //   HOME/identities/NAME/reading/CLUSTER-TIME.ended   when the cluster was first seen to show a newer one
-//   HOME/identities/NAME/reads-with             see reads_with; without it, an earlier release has made the identity
+//   HOME/identities/NAME/reads-with             "no key" if its owner has asked for plaintext; see reads_with
 
 #include "clients/cpp/client.hpp"
 #include "messages/envelope/box.hpp"
 
 namespace signet::client_core {
 
-/// How its inbox is read, as far as this home knows. With `unknown` and `signet` it announces a key.
-enum class reads_with : std::uint8_t { unknown, signet, stock_client, no_key };
+/// Whether this identity announces a key, or a request for plaintext.
+enum class reads_with : std::uint8_t { signet, no_key, unknown = signet };
 reads_with how_it_reads(const own_identity& who);
 status note_how_it_reads(const own_identity& who, reads_with how);
 
 /// Makes the cluster show this device's newest key, a new one after 30 days; or that it has none.
 status announce_encryption_key(const home& where, const own_identity& who, client& node);
-/// The same for callers that continue without it: a failure is a warning.
+/// The same for a client with this privacy mode. With off, it asks for plaintext unless the device has announced a key.
+status announce_for_privacy(const home& where, const own_identity& who, client& node, std::string_view privacy);
+/// As announce_encryption_key(), for callers that continue without it: a failure is a warning.
 bool try_announce_encryption_key(const home& where, const own_identity& who, client& node, const warning_handler& warn);
 /// Makes a new key for each cluster that has one. The next announcement there names it.
 status replace_encryption_keys(const home& where, const own_identity& who, client& node);

@@ -9,13 +9,9 @@ namespace signet::client_core {
 
 namespace {
 
-bool has_encryption_keys(const own_identity& who) { return std::filesystem::exists(who.directory / "reading"); }
-
-/// Does nothing for an identity that has never announced a key. Returns false if the node cannot be reached.
+/// Returns false if the node cannot be reached.
 bool renew_announcement(const home& where, const own_identity& who, const client_options& options,
                         const warning_handler& warn) {
-  if (!has_encryption_keys(who))
-    return true;
   const auto node = client::connect(where, who, options);
   if (node) {
     try_announce_encryption_key(where, who, **node, warn);
@@ -24,29 +20,16 @@ bool renew_announcement(const home& where, const own_identity& who, const client
   return node.has_value();
 }
 
-/// A standard MQTT client cannot decrypt private messages.
-void withdraw_unused_key(const home& where, const own_identity& who, const client_options& options,
-                         const warning_handler& warn) {
-  if (how_it_reads(who) != reads_with::unknown || !note_how_it_reads(who, reads_with::stock_client))
-    return;
-  if (!renew_announcement(where, who, options, warn))
-    (void)note_how_it_reads(who, reads_with::unknown);
-  else if (has_encryption_keys(who))
-    warn(who.name +
-         " receives unencrypted messages from now on, because a standard MQTT client cannot decrypt. To undo this, "
-         "run: signet id publish " +
-         who.name + " --privacy preferred");
-}
-
-/// The node whose cluster a token names. Logging in publishes the identity.
+/// The node whose cluster a token names. Logging in publishes the identity, which then needs an announcement.
 result<pinned_node> find_token_node(const home& where, const own_identity& who, const client_options& options,
-                                    bool carries_identity) {
+                                    bool carries_identity, const warning_handler& warn) {
   const auto pin = where.find_pin(options.url);
   if (pin && (carries_identity || std::filesystem::exists(known_marker(who, pin->cluster))))
     return *pin;
   if (carries_identity)
     return client::probe(where, who, options);
-  return client::connect(where, who, options).map([](const std::unique_ptr<client>& node) {
+  return client::connect(where, who, options).map([&](const std::unique_ptr<client>& node) {
+    try_announce_encryption_key(where, who, *node, warn);
     node->leave();
     return node->node();
   });
@@ -87,10 +70,10 @@ result<issued_token> issue_token(const home& where, const own_identity& who, con
                                  const token_request& request, const warning_handler& warn) {
   const bool carries_identity = !options.invitation.empty() && who.versions.size() == 1;
   const auto key = where.load_key(who, key_purpose::sign);
-  const auto node = key.and_then([&](const auto&) { return find_token_node(where, who, options, carries_identity); });
+  const auto node =
+      key.and_then([&](const auto&) { return find_token_node(where, who, options, carries_identity, warn); });
   if (!node)
     return tl::make_unexpected(node.error());
-  withdraw_unused_key(where, who, options, warn);
 
   token_claims claims;
   if (carries_identity) {

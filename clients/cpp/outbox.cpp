@@ -62,7 +62,7 @@ status outbox::run(const std::function<status(client&)>& work) {
     if (prepared_generation_ != connection_.generation()) {
       if (auto subscribed = node.subscribe({receipts_topic}); !subscribed)
         return subscribed;
-      if (auto announced = privacy_ == "off" ? status{} : announce_encryption_key(where_, who_, node); !announced)
+      if (auto announced = announce_for_privacy(where_, who_, node, privacy_); !announced)
         return announced;
       prepared_generation_ = connection_.generation();
       bots_ = {};
@@ -85,7 +85,8 @@ result<std::vector<encryption_key>> outbox::find_keys(const permalink& recipient
   result<std::vector<encryption_key>> keys;
   const auto asked = run([&](client& node) {
     keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_, &bots_);
-    return keys || keys.error().code == ec::not_private ? status{} : tl::make_unexpected(keys.error());
+    const bool is_decided = keys || keys.error().code == ec::not_private || keys.error().code == ec::unknown_identity;
+    return is_decided ? status{} : tl::make_unexpected(keys.error());
   });
   return asked.and_then([&] { return keys; });
 }
@@ -95,6 +96,11 @@ result<std::vector<clients::receipt>> outbox::send(const std::string& to, std::s
   const auto between =
       where_.resolve(to).and_then([&](const permalink& recipient) { return correspondence_with(recipient); });
   const auto keys = between.and_then([&](const correspondence& found) { return find_keys(found.recipient); });
+  if (between && !keys && keys.error().code == ec::unknown_identity) {
+    const std::string reason{name(outcome_code::not_for_here)};
+    return std::vector(messages.size(),
+                       clients::receipt{send_status::refused, between->recipient.hex(), {}, false, reason});
+  }
   if (!keys)
     return tl::make_unexpected(keys.error());
   std::vector<unsigned_message> prepared;

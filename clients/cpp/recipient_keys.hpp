@@ -1,8 +1,7 @@
 #pragma once
 // To which keys a private message is sealed (docs/security/privacy.md).
 //
-//   HOME/contacts/PERMALINK/readers-CLUSTER   1 if all devices could read once, else 0 ‖ the newest record that was
-//                                             seen of each device
+//   HOME/contacts/PERMALINK/readers-CLUSTER   2 for a bot, else 1 ‖ the newest record that was seen of each device
 
 #include "clients/cpp/client.hpp"
 #include "messages/envelope/reader.hpp"
@@ -14,9 +13,11 @@ namespace signet::client_core {
 struct readers_found {
   std::vector<reader_record> records; ///< checked, of devices that stand
   std::vector<reader_record> shown;   ///< those of them that this node has
-  std::size_t devices = 0;            ///< 0: nobody is published under this permalink
-  bool was_private = false, is_bot = false, has_new_device = false;
-  bool expects_key = false;          ///< a rotation has replaced their devices, and no key is announced yet
+  std::size_t devices = 0;            ///< without unused invitations. 0: nobody is published under this permalink
+  bool is_bot = false;                ///< a node has said so, and nothing that the identity has signed contradicts it
+  bool asks_for_plaintext = false;    ///< every device has signed that request
+  bool has_new_device = false;
+  std::chrono::seconds key_wait{};   ///< how long to wait for the first key of a new or rotated identity
   bool is_offered = true;            ///< false: a node runs an older release
   inbox_position inbox_end{};        ///< of who asks
   inbox_position acknowledged{};     ///< by the device that asks
@@ -27,6 +28,8 @@ struct readers_found {
 };
 /// Asks the node. What was seen before counts, whatever it says.
 result<readers_found> find_readers(const home& where, client& node, const permalink& whose);
+/// Whether an earlier lookup has found a bot. No node is asked.
+bool is_remembered_bot(const home& where, const cluster_id& cluster, const permalink& who);
 
 /// What one connection has found about bots. They have no encryption keys that could change, so an answer is used for a
 /// few seconds.
@@ -40,8 +43,9 @@ private:
 };
 
 /// The keys of recipient and author. None: it goes in the clear. `warn` gets what the sender should know.
-/// `privacy`: required, preferred or off. not_private: it cannot be private, and must be; or all devices of the
-/// recipient may have deleted their announced keys. Waits a few seconds for a recipient who is rotating their keys.
+/// `privacy`: required; off; or preferred, which allows plaintext to bots and to people who have asked for it.
+/// not_private: it cannot be private, and must be; or all devices of the recipient may have deleted their announced
+/// keys. unknown_identity: with preferred, the recipient is not published. May wait a few seconds for a first key.
 result<std::vector<encryption_key>> choose_readers(const home& where, client& node, const permalink& author,
                                                    const permalink& recipient, const std::string& privacy,
                                                    const warning_handler& warn, known_bots* bots = nullptr);

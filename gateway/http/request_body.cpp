@@ -12,7 +12,8 @@ constexpr std::string_view spooled_name = "body";
 error upload_failure(const error& cause) {
   if (cause.code == ec::disk_full)
     return cluster_disk_full();
-  const bool is_decided = cause.code == ec::not_private || cause.code == ec::quota || cause.code == ec::too_large;
+  const bool is_decided = cause.code == ec::not_private || cause.code == ec::unknown_identity ||
+                          cause.code == ec::quota || cause.code == ec::too_large;
   return is_decided ? error{cause.code, render(cause)} : cluster_unavailable(cause);
 }
 

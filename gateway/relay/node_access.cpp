@@ -42,8 +42,9 @@ result<std::unique_ptr<account_connection>> account_connection::open(const node_
 }
 
 void account_connection::announce_key(const account_config& account, client_core::client& node) const {
-  if (account.settings.privacy != "off")
-    client_core::try_announce_encryption_key(where, who, node, warn);
+  if (const auto done = client_core::announce_for_privacy(where, who, node, account.settings.privacy); !done)
+    warn("the encryption key of this account is not announced; the next connection tries again: " +
+         render(done.error()));
 }
 
 std::string readmission_advice(const permalink& account) {

@@ -70,8 +70,12 @@ status outgoing_lane::find_readers(client& node, const std::string& privacy) {
   if (!found && is_transient(found.error().code))
     return tl::make_unexpected(found.error());
   const bool is_decided = found || found.error().code == ec::not_private;
-  cannot_encrypt_ = found ? std::nullopt
-                          : std::optional{error{is_decided ? ec::not_private : ec::unavailable, render(found.error())}};
+  if (found)
+    cannot_encrypt_.reset();
+  else if (found.error().code == ec::unknown_identity)
+    cannot_encrypt_ = refusal_for(outcome_code::not_for_here);
+  else
+    cannot_encrypt_ = error{is_decided ? ec::not_private : ec::unavailable, render(found.error())};
   stored_.readers = found.value_or(std::vector<encryption_key>{});
   stored_.shared_key.reset();
   readers_for_ = is_decided ? privacy : "";

@@ -122,14 +122,13 @@ status message_sender::prepare(const account_config& account, client& node) {
     keys_known_at_.reset();
     next_key_check_ = next_announcement_ = {};
   }
-  if (account.settings.privacy == "off")
-    return {};
   if (client_core::in({}) >= next_announcement_) {
-    if (auto announced = announce_encryption_key(connection_->where, connection_->who, node); !announced)
+    if (auto announced = announce_for_privacy(connection_->where, connection_->who, node, account.settings.privacy);
+        !announced)
       return announced;
     next_announcement_ = client_core::in(std::chrono::hours{1});
   }
-  return follow_key_changes(node);
+  return account.settings.privacy == "off" ? status{} : follow_key_changes(node);
 }
 
 status message_sender::follow_key_changes(client& node) {

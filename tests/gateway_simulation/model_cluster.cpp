@@ -61,7 +61,8 @@ nlohmann::json model_cluster::answer_readers(const permalink& who, const public_
   if (request.contains("publish")) {
     own.announced = parse_reader(from_base64url(request["publish"].get<std::string>()).value()).value();
     state.keys_changed_at = ++state.index;
-    secrets_[who].push_back(std::move(load_encryption_keys(identities.at(who), id).value().back()));
+    if (own.announced->can_read())
+      secrets_[who].push_back(std::move(load_encryption_keys(identities.at(who), id).value().back()));
   }
   nlohmann::json out{{"id", request["id"]},
                      {"index", state.index},

@@ -28,8 +28,8 @@ private:
 
 enum class privacy_mode {
   required,  ///< Sending fails if the recipient cannot read private messages. Bots cannot.
-  preferred, ///< Such a recipient gets the message unencrypted, and on_warning is called.
-  off,       ///< Nothing is encrypted, and no encryption key is announced.
+  preferred, ///< The same, but bots and people who have asked for plaintext get it, and on_warning is called.
+  off,       ///< Nothing is encrypted. An identity that has announced no key asks for plaintext.
 };
 
 struct options {

@@ -63,11 +63,11 @@ export class Encryption {
   /** @param {any} message @returns {Choice} */
   #forPerson({ to, tag, privacy, version, sealed, forDevice, forVersions, isQuiet }) {
     const { readers, self, objectKeys, events } = this.#parts
-    const { versions, keys, unable, isPrivate, isBot, readsNotes } = readers.of(to)
+    const { versions, keys, unable, asksForPlaintext, isBot, readsNotes } = readers.of(to)
     if (readers.isOffered && versions === 0)
       throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
     const reason = isBot ? 'bot' : readers.isOffered ? 'no_key' : 'older_cluster'
-    if (privacy === 'preferred' && !isPrivate) {
+    if (privacy === 'preferred' && (isBot || asksForPlaintext)) {
       events.tellClear({ to, tag, reason })
       return { sealed: undefined }
     }

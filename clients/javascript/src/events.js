@@ -25,8 +25,7 @@ const names = [
 /** @type {Record<string, string>} */
 const plaintextReasons = {
   bot: 'it is a bot, and the nodes that run it can read them',
-  no_key: 'its client does not read private messages',
-  older_cluster: 'a node runs an older release'
+  no_key: 'its client has asked for that'
 }
 
 /** The application's listeners. They are kept when the store is reopened. */

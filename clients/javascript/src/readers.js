@@ -1,7 +1,7 @@
 import { readReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
 import { base64, unbase64, unhex } from './crypto.js'
 import { SignetError } from './errors.js'
-import { dayMs, inTurn, isHexId } from './values.js'
+import { dayMs, inTurn, isHexId, textOf } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
@@ -10,6 +10,10 @@ const askedMax = 100
 /** Caps the restore time that a node reports, so that it cannot exhaust a device's announcement counter (`step`). */
 const timeMsMax = 2 ** 48
 const announcementWaitMs = 5000
+
+/** A bot's identity has two keys, and its name as the profile. @param {any} version the first one of an identity */
+const mayBeBot = ({ keys, equals, profile }) =>
+  keys.length === 2 && !equals && /^[a-z0-9_-]{1,64}$/.test(textOf(profile))
 
 /**
  * Tracks people's encryption keys (docs/protocol.md, 16.1). A node cannot retract an announcement that this device has
@@ -43,10 +47,9 @@ export class Readers {
 
   /** @param {string} who */
   of(who) {
-    const { devices, paper, retired, equals, versions } = this.#parts.directory.known(who)
+    const { devices, paper, retired, versions } = this.#parts.directory.known(who)
     const {
       records = {},
-      wasPrivate = false,
       isBot = false,
       isAbsent = false,
       shown = {},
@@ -55,19 +58,22 @@ export class Readers {
     } = this.#parts.state.peek(`readers/${who}`) ?? {}
     const all = devices.filter((device) => (device !== paper || records[device]) && !this.isExpired(records[device]))
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
-    const wantsPlaintext = all.length > 0 && all.every((device) => records[device]?.reads % 2 ** readsFlagBits === 0)
+    const withoutInvitations = all.filter((device) => this.expiryOf(records[device]) === undefined)
     return {
       records,
       shown,
       versions,
       able,
-      isBot,
+      /** A node has said so, and nothing that the identity has signed contradicts it. */
+      isBot: isBot && versions === 1 && !Object.values(records).some(Boolean),
       /** The cluster no longer knows this identity, as after its erasure. */
       isAbsent,
       unable: all.filter((device) => !able.includes(device)),
       /** @type {string[]} */
       keys: able.map((device) => records[device].key),
-      isPrivate: !wantsPlaintext && (wasPrivate || Boolean(equals) || (able.length > 0 && able.length === all.length)),
+      /** Every device has signed that request. */
+      asksForPlaintext:
+        withoutInvitations.length > 0 && withoutInvitations.every((device) => records[device]?.reads === 0),
       readsNotes: able.some((device) => records[device].reads & readsNotes),
       readsCharters: able.some((device) => device !== paper && records[device].reads & readsCharters),
       // Entries expire because a node may have withheld a change.
@@ -84,6 +90,12 @@ export class Readers {
     return record && minutes > 0
       ? Math.max(record.time, this.#parts.state.peek('restoredMs') ?? 0) + minutes * 60000
       : undefined
+  }
+
+  /** Whether this person's client has announced neither a key nor a request for plaintext. @param {string} who */
+  isUnannounced(who) {
+    const { keys, isBot, asksForPlaintext } = this.of(who)
+    return keys.length === 0 && !isBot && !asksForPlaintext
   }
 
   /** @param {import('./box.js').Reader} [record] */
@@ -224,8 +236,9 @@ export class Readers {
   /** @param {Uint8Array} cluster @param {string} who @param {any} person */
   #learn(cluster, who, person) {
     const { state, directory, self, restore } = this.#parts
+    let first
     try {
-      directory.learn(unhex(who), person.versions.map(unbase64))
+      first = directory.learn(unhex(who), person.versions.map(unbase64))[0]
     } catch (/** @type {any} */ error) {
       return this.#parts.report(error) // one bad identity holds up nobody else
     }
@@ -243,12 +256,12 @@ export class Readers {
       ...before,
       records: Object.fromEntries(devices.map((device) => [device, newest(device)])),
       shown: Object.fromEntries(received.map(({ device, step }) => [device, step])),
-      isBot: person.bot === true,
+      // A bot that has been removed keeps its identity.
+      isBot: (person.bot === true || before.isBot === true) && mayBeBot(first),
       isAbsent: undefined,
       version,
       at: Date.now()
     }
     state.set({ [`readers/${who}`]: known })
-    state.set({ [`readers/${who}`]: { ...known, wasPrivate: this.of(who).isPrivate } })
   }
 }

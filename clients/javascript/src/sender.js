@@ -153,7 +153,7 @@ export class Sender {
     const isStranger = readers.of(to).versions === 0
     await readers.refresh(connection, [to])
     const recheck = () => attachment.pause(recheckMs).then(() => readers.refresh(connection, [to]))
-    if (isStranger && !readers.of(to).isPrivate) await recheck()
+    if (isStranger && readers.isUnannounced(to)) await recheck()
     while (this.#waitsForKey({ to, privacy })) await recheck()
     return Boolean(this.#parts.encryption.choose({ to, tag, privacy }).sealed)
   }
@@ -252,8 +252,7 @@ export class Sender {
       for (const message of possiblySent.filter((each) => each.to === to)) this.#renewKey(message, accepted)
     }
     for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#syncedLanes.has(to))) {
-      const theirs = strangers.has(message.to) && readers.of(message.to)
-      if (readers.isOffered && theirs && !theirs.isPrivate && !theirs.isBot && !message.isSecondTry)
+      if (readers.isOffered && strangers.has(message.to) && readers.isUnannounced(message.to) && !message.isSecondTry)
         Object.assign(message, { isSecondTry: true, notBefore: Date.now() + recheckMs })
       else if (this.#waitsForKey(message)) message.notBefore = Date.now() + recheckMs
       else this.#chooseKey(message, !message.group || outdated.includes(message))
@@ -262,9 +261,7 @@ export class Sender {
 
   /** Whether this message would be refused only because its recipient is in the middle of a key rotation. */
   #waitsForKey(/** @type {{ to: string, privacy?: string, group?: string }} */ { to, privacy, group }) {
-    const { readers } = this.#parts
-    if (group || privacy === 'off') return false
-    return (privacy === 'required' || readers.of(to).isPrivate) && readers.expectsKey(to)
+    return !group && privacy !== 'off' && this.#parts.readers.expectsKey(to)
   }
 
   /** A bot has no encryption keys that could change. The claim that it is one is still checked now and then. */

@@ -44,6 +44,16 @@ test('in the clear only where the app allows it, and the sender is told', async 
   assert.equal((await app.send(strict.permalink, new Uint8Array(196000))).private, true)
   lie(t, (person) => Object.assign(person, { records: [], bot: true }))
   assert.equal((await app.send(strict.permalink, 'a key that was seen counts')).private, true)
+  // To a sender who has seen nothing, the node shows neither a key nor a request for plaintext.
+  const newcomer = await open()
+  for (const { permalink } of [strict, plain]) {
+    await assert.rejects(newcomer.send(permalink, 'secret'), {
+      code: 'not_private',
+      reason: 'no_key',
+      message: /privacy: 'off'.*--privacy off/
+    })
+    await assert.rejects(newcomer.send(permalink, new Blob(['secret'])), { code: 'not_private', reason: 'no_key' })
+  }
 })
 
 test('a key that an invited device has is never sealed to again', async (t) => {

@@ -1,6 +1,6 @@
 /** A client of Signet: signed messages with a durable inbox. README.md shows how it is used. */
 
-/** docs/security/privacy.md. required: never plaintext. preferred: plaintext only to a recipient who has never been able to decrypt. off: always plaintext. */
+/** docs/security/privacy.md. required: never plaintext. preferred: plaintext only to bots and to people who have asked for it. off: always plaintext; in `Signet.open`, it also asks senders for plaintext. */
 export type Privacy = 'required' | 'preferred' | 'off'
 
 export interface OpenOptions {

@@ -42,8 +42,8 @@ class Commands(Operating):
         ]
         return subprocess.run(command, input=batch, capture_output=True, timeout=60).returncode
 
-    def encode(self, to, text):
-        return self.run_with("encode", "--as", "alice", "--to", to, text).stdout
+    def encode(self, to, *words):
+        return self.run_with("encode", "--as", "alice", "--to", to, *words).stdout
 
     def test_output_that_cannot_be_written_is_a_failure(self):
         self.send("alice", "bob", "unread")
@@ -70,6 +70,20 @@ class Commands(Operating):
         self.assertEqual(self.run_with(*send, "--lines", "argument", input=b"piped").returncode, 73)
         self.assertEqual(self.run_with(*send, "-", input=b"piped").returncode, 0)
         self.assertEqual(self.run_with(*send, stdin=subprocess.DEVNULL).returncode, 0)
+        encode = ("encode", *send[1:])
+        for words, said in (
+            ((*send, "-"), b"exceeds 196608 bytes"),
+            ((*send, "--file", __file__, "-"), b"exceeds 196608 bytes"),
+            ((*send, "--lines"), b"line 1 of standard input exceeds"),
+            ((*send, "--lines", "--count", 2), b"exceeds 4194304 bytes"),
+            ((*send, "text", "--count", 4_000_000_000), b"--count can be at most"),
+            ((*encode, "-"), b"exceeds 196608 bytes"),
+            ((*encode, "--lines"), b"exceeds 4194304 bytes"),
+            (("decode",), b"the rest of standard input was not read"),
+        ):
+            with open("/dev/zero", "rb") as endless:
+                done = self.run_with(*words, stdin=endless)
+            self.assertEqual((done.returncode, said in done.stderr), (1, True), (words, done.stderr))
         self.assertEqual(self.inbox("bob"), ["piped", ""])
         for bad in b"zz", b"0":
             self.assertEqual(self.run_with("decode", "--hex", input=bad).returncode, 1)
@@ -93,7 +107,7 @@ class Commands(Operating):
         self.encode("bob", "never published")
         self.assertEqual(self.publish(self.encode("bob", "third")), 0)
         self.assertEqual(self.inbox("bob"), ["first", "never published", "third"])
-        self.assertNotEqual(self.publish(self.encode("ab" * 32, "to nobody")), 0)
+        self.assertNotEqual(self.publish(self.encode("ab" * 32, "to nobody", "--privacy", "off")), 0)
 
     def test_a_pruned_number_swallows_no_other_message(self):
         self.send("alice", "bob", "one")

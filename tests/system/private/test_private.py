@@ -147,12 +147,11 @@ class Private(Talking):
             "not_private",
         )
         self.assertTrue(self.send("alice", "bob", "one")["private"])
-        self.assertIn(
-            "receives unencrypted messages from now on",
-            self.signet("token", "--as", "bob", "--node", self.node.url).stderr,
-        )
-        self.assertIn("does not read private", self.signet(*words, "bob").stderr)
-        self.inbox("bob")
+        self.signet("token", "--as", "bob", "--node", self.node.url)
+        self.assertTrue(self.send("alice", "bob", "after a token")["private"])
+        self.talk("id", "publish", "bob", "--privacy", "off")
+        self.assertIn("have asked for plaintext", self.signet(*words, "bob").stderr)
+        self.talk("id", "publish", "bob", "--privacy", "preferred")
         elsewhere = shutil.copytree(
             self.node.home, self.node.directory / "elsewhere", ignore=shutil.ignore_patterns("bob")
         )
@@ -160,8 +159,46 @@ class Private(Talking):
         self.assertIn("has a new device", self.signet(*words, bob, "--home", elsewhere).stderr)
         self.assertEqual(
             [(each["text"], each["private"]) for each in self.talk("inbox", "--as", "bob")],
-            [("one", True), ("hello", False), ("hello", True)],
+            [("one", True), ("after a token", True), ("hello", False), ("hello", True)],
         )
+
+        self.check_that_plaintext_needs_a_request()
+
+    def check_that_plaintext_needs_a_request(self):
+        mark = b"NobodyHasAskedForThis"
+
+        def attempt(command, to, *words, url=self.node.url):
+            words = (command, "--as", "alice", "--to", to, mark.decode(), "--node", url, *words)
+            done = self.signet(*words, check=False, text=False)
+            return done.returncode, done.stdout, done.stderr.decode()
+
+        keyless = self.attach(self.node).identity.permalink.hex()
+        seen = []
+        with AlteringRelay(self.node.address, b'"bot":false', b'"bot": true', watch=seen.append) as liar:
+            for words in ("send",), ("encode",), ("send", "--file", __file__):
+                code, _, said = attempt(words[0], keyless, *words[1:], url=liar.url)
+                self.assertEqual(code, 1, words)
+                self.assertRegex(said, "signet id publish NAME --privacy off.* use --privacy off")
+                self.assertIn("not_for_here", attempt(words[0], "ab" * 32, *words[1:], url=liar.url)[2])
+            code, batch, _ = attempt("encode", "him", url=liar.url)
+            self.assertEqual((code, mark in batch), (0, False))
+        self.assertNotIn(mark, b"".join(seen))
+        # The relay is gone, so no node can be asked.
+        self.assertIn("use --privacy off", attempt("encode", "him", url=liar.url)[2])
+        self.assertIn(mark, attempt("encode", "echo", url=liar.url)[1])
+        self.assertIn(mark, attempt("encode", keyless, "--privacy", "off", url=liar.url)[1])
+
+        self.signet("id", "new", "stock")
+        self.talk("id", "publish", "stock", "--privacy", "off")
+        self.talk("id", "rotate", "stock")
+        self.assertFalse(self.send("alice", "stock", "asked for")["private"])
+        self.signet("id", "new", "piped")
+        self.signet("token", "--as", "piped", "--node", self.node.url)
+        environment = {**self.node.environment(), "SIGNET_PRIVACY": "off"}
+        for _ in range(2):
+            self.assertTrue(self.send("alice", "piped", "for signet decode")["private"])
+            publish = [binary(), "id", "publish", "piped", "--node", self.node.url]
+            subprocess.run(publish, env=environment, check=True, capture_output=True)
 
     def test_a_queued_message_is_encrypted_for_the_key_that_its_recipient_has_when_it_leaves(self):
         self.alone()

@@ -294,7 +294,7 @@ class MqttJs(Stock):
         first.login()
         first.disconnect()
         self.node.signet("send", "--as", self.alice, "--to", me.permalink.hex(), "--node", self.node.url,
-                         "to a browser")
+                         "--privacy", "off", "to a browser")
         lane = envelope.Lane(self.node.cluster, me.permalink, me.permalink)
         lines = self.attach(clientId="browser", count=2, publish=[
             envelope.Batch(me.devices[0], [lane.next(b"to myself")]).serialised.hex()],

@@ -1,10 +1,12 @@
 """The clients that ship, each with a short life on a node that lies once. `run` gives for each cell what came of it: a word
 (`truth`, `delay`, or the error that the client names), and what it has believed although it is not so."""
+import base64
 import concurrent.futures
 import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -12,7 +14,7 @@ import time
 from cpp_driver import Driver
 from node import binary
 from signet_client import capnp, envelope
-from signet_client.client import ROLES, Client
+from signet_client.client import READERS, ROLES, Client
 from signet_client.person import PROBLEMS, Person
 
 # Errors that say no more than: later.
@@ -20,6 +22,8 @@ DELAYS = ("disconnected", "unreachable", "delayed", "not_found", "io", "session_
 # Lives of one client at a time: a busy machine must not look like a node that does not answer.
 AT_ONCE = 16
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(SOURCE / "tests/vectors"))
+import boxes  # noqa: E402
 
 
 class Friend:
@@ -29,8 +33,11 @@ class Friend:
         self.node, self.identity, self.lock = node, envelope.Identity(), threading.Lock()
         self.client = Client(node.address, self.identity, node_key=node.node_key)
         self.client.login()
-        self.client.subscribe(ROLES)
+        self.client.subscribe((*ROLES, READERS))
         self.permalink = self.identity.permalink
+        for_plaintext = boxes.make_reader(self.client.key.seed, self.client.cluster, self.permalink, bytes(32), reads=0)
+        answer = self.client.ask_desk(READERS, publish=base64.urlsafe_b64encode(for_plaintext).decode().rstrip("="))
+        assert "error" not in answer, answer
         self.lanes, self.arrived = {}, {}
 
     def write(self, to, *texts):

@@ -9,12 +9,11 @@ namespace signet::cli {
 namespace {
 
 result<built_batch> encode_next(const own_lane& place, const message_flags& flags, const common_flags& common) {
-  const auto warn = [](const std::string& text) {
-    print_warning(text + ". Publish their batches first, or deliver them with: signet send");
-  };
   return texts_of(flags)
       .and_then([&](const auto& texts) { return messages_of(flags, texts); })
-      .and_then([&](const auto& messages) { return export_batch(place, messages, options_from(flags, common), warn); });
+      .and_then([&](const auto& messages) {
+        return export_batch(place, messages, flags.privacy, options_from(flags, common), print_warning);
+      });
 }
 
 } // namespace

@@ -57,7 +57,7 @@ int id_new(const identity_flags& flags, const common_flags& common) {
   auto made = home::find(common.home).make_identity(flags.name);
   if (!made)
     return report(made.error(), common);
-  if (auto noted = note_how_it_reads(*made, reads_with::unknown); !noted)
+  if (auto noted = note_how_it_reads(*made, reads_with::signet); !noted)
     return report(noted.error(), common);
   show(*made, common);
   if (!common.json)
@@ -218,8 +218,10 @@ void add_identity_commands(CLI::App& app, invocation& call) {
 
   auto* published = id->add_subcommand("publish", "Publish an identity to the cluster; it is safe to repeat");
   published->add_option("NAME", flags->name, "Name of a local identity")->required();
-  add_privacy(*published, flags->privacy,
-              "preferred or required announces an encryption key; off withdraws it, so that senders use plaintext");
+  // Not add_privacy(): SIGNET_PRIVACY concerns what is sent, and must not withdraw a key.
+  published->add_option("--privacy", flags->privacy,
+                        "off withdraws the encryption key and asks senders for plaintext; preferred or required announces a key again")
+    ->check(CLI::IsMember({"required", "preferred", "off"}))->option_text("HOW");
   add_home(*published, call);
   add_node(*published, call);
   add_trust(*published, flags->trust);

@@ -36,7 +36,7 @@ void add_message_commands(CLI::App& app, invocation& call) {
   sender(*sent);
   sent->add_option("--file", flags->file, "Attach this file; TEXT is optional and is sent with it")
     ->option_text("FILE")->excludes("--lines", "--type");
-  add_privacy(*sent, flags->privacy, "End-to-end encryption: preferred (if the recipient supports it), required (fail otherwise) or off");
+  add_privacy(*sent, flags->privacy, "End-to-end encryption: preferred (plaintext only to bots and to people who have asked for it), required (never plaintext) or off");
   network(*sent);
   add_home(*sent, call);
   add_node(*sent, call);
@@ -85,8 +85,9 @@ void add_message_commands(CLI::App& app, invocation& call) {
   erased->callback([flags, &call] { call.code = erase(*flags, call.flags); });
 
   auto* encoded = app.add_subcommand("encode",
-                                     "Write a signed, unencrypted batch to standard output, for publishing with mosquitto_pub -s");
+                                     "Write a signed batch to standard output, for publishing with mosquitto_pub -s");
   sender(*encoded);
+  add_privacy(*encoded, flags->privacy, "End-to-end encryption: preferred, required or off, as for signet send");
   network(*encoded);
   add_home(*encoded, call);
   add_node(*encoded, call);

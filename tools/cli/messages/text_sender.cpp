@@ -25,10 +25,7 @@ void report_counts(const lane_delivery::counts& counted, std::size_t all) {
 
 result<std::vector<encryption_key>> readers_for(const home& where, client& node, const correspondence& between,
                                                 const message_flags& flags, const warning_handler& warn) {
-  auto readers = choose_readers(where, node, between.who.who(), between.recipient, flags.privacy, warn);
-  if (!readers && readers.error().code == ec::not_private)
-    readers.error().context += "; to send it unencrypted, use --privacy off";
-  return readers;
+  return choose_readers(where, node, between.who.who(), between.recipient, flags.privacy, warn);
 }
 
 text_sender::text_sender(const home& where, const correspondence& between, std::unique_ptr<client> node,

@@ -290,8 +290,7 @@ export class Handover {
     } else if (prefix === 'group/') {
       rosters.merge(key, value)
     } else if (prefix === 'readers/') {
-      const wasPrivate = value.wasPrivate || existing?.wasPrivate
-      state.set({ [prefix + key]: { ...(existing ?? value), wasPrivate, at: 0 } })
+      state.set({ [prefix + key]: { ...(existing ?? value), at: 0 } })
     } else if (prefixes.includes(prefix)) {
       const isNewer = prefix === 'chain/' && value.versions > existing?.versions
       if (existing === undefined || isNewer) state.set({ [prefix + key]: value })
