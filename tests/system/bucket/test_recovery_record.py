@@ -121,6 +121,8 @@ class ScheduledRecord(FileBucketCase):
             self.assertEqual("--unread 30" in self.signet("restore", self.directory, *words).stdout, ttl == "30d")
 
     def test_a_new_recovery_secret_is_used_at_once_and_reported(self):
+        self.key.write_text("# the new secret\ncorrect horse battery\n")
+        self.wait_for_notice("has several lines")
         self.signet("encryption", "new-key", self.here / "new.key")
         (self.here / "new.key").replace(self.key)
         self.wait_for_notice("did not open the previous recovery record")

@@ -248,6 +248,8 @@ class Commands(GatewayTest):
         self.assertNotIn(b"lamp", backup.read_bytes())
         self.assertIn(str(backup), self.refusal("backup", backup, "--passphrase-file", right, code=1))
         self.assertIn("key", self.refusal("restore", backup, "--passphrase-file", wrong))
+        right.write_text("# the key of the backups\n" + right.read_text())
+        wrong.write_text("# the passphrase of the backups\ncorrect horse battery\n")
 
         elsewhere = SpareHome(self.spare.directory / "elsewhere")
         restored = ConfinedGateway(elsewhere, [self.node.url])
@@ -258,7 +260,9 @@ class Commands(GatewayTest):
         )
         self.assertEqual(elsewhere.signet("id", "show", "lamp", "--permalink").stdout.strip(), lamp.permalink)
         self.assertEqual(elsewhere.signet("id", "show", "bob", "--permalink").stdout.strip(), self.bob)
+        restored.flags += ["--backup", str(self.spare.directory), "--backup-passphrase-file", str(wrong)]
         restored.start()
+        restored.wait_for_log("backup_failed", "has several lines")
         self.assertEqual(self.send_to_bob(restored, lamp, "after"), 200)
         self.assertEqual(self.gateway.bodies(), [b"before", b"after"])
         _, inbox = call(restored.url("/v1/inbox?wait=30"), lamp)
