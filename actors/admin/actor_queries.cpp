@@ -4,6 +4,7 @@
 #include "actors/bots/hosting/bot_settings.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/requests/bot_query.hpp"
+#include "actors/requests/client_access.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
@@ -27,6 +28,21 @@ std::optional<std::string> grant_of_host(const std::string& host) {
 std::optional<std::string> grant_of_address(const std::string& address) {
   const auto normal = normal_address(address);
   return normal ? std::optional{std::string{address_grant} + *normal} : std::nullopt;
+}
+
+/// `binding` is NAME=PERMALINK. A name that is a permalink always stands for that identity, so it cannot be bound.
+std::optional<std::string> grant_of_binding(const std::string& binding) {
+  const auto end = binding.find('=');
+  const auto name = binding.substr(0, end);
+  const auto who = permalink::parse(binding.substr(end + 1));
+  return who && bots::is_client_name(name) && !permalink::parse(name) ? std::optional{grant_of_client(name, *who)}
+                                                                      : std::nullopt;
+}
+
+/// Whether the word names this setting or grant, or the client name that this grant binds.
+bool is_named_by(const bot_setting& setting, const std::string& word) {
+  return setting.name == word || setting.name == grant_of_host(word) || setting.name == grant_of_address(word) ||
+         setting.name == grant_of_binding(word) || setting.name.starts_with(std::string{client_grant} + word + "=");
 }
 
 bool is_setting_name(const std::string& name) {
@@ -125,6 +141,7 @@ result<admin::bots::query_answer> run_operator_query(const query_service_handle*
     case query_outcome::kind::refused: return admin::bots::query_answer{.refusal = outcome.text};
     case query_outcome::kind::failed: return admin::bots::query_answer{.failure = outcome.text};
     case query_outcome::kind::unknown: return fail(ec::not_found, outcome.text);
+    case query_outcome::kind::denied: return fail(ec::not_authorized, outcome.text);
     case query_outcome::kind::unavailable: break;
   }
   return fail(ec::overloaded, outcome.text);
@@ -136,7 +153,8 @@ admin::bots::configuration show_settings(const std::vector<bot_setting>& all) {
   const auto& [hosts, addresses] = shown.grants;
   return {.settings = {shown.values.begin(), shown.values.end()},
           .hosts = {hosts.begin(), hosts.end()},
-          .addresses = {addresses.begin(), addresses.end()}};
+          .addresses = {addresses.begin(), addresses.end()},
+          .clients = {shown.clients.begin(), shown.clients.end()}};
 }
 
 result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configure_request& asked,
@@ -147,7 +165,7 @@ result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configu
   for (const auto& word : asked.unset) {
     const auto before = out.size();
     for (const auto& each : current)
-      if (each.name == word || each.name == grant_of_host(word) || each.name == grant_of_address(word))
+      if (is_named_by(each, word))
         out.push_back({each.name, none});
     if (out.size() == before)
       return refuse("'" + word + "' is neither set nor granted");
@@ -171,6 +189,12 @@ result<std::vector<bot_setting>> read_setting_changes(const admin::bots::configu
                             : "'" + word + "' is not an IP address");
       out.push_back({*grant, plain});
     }
+  for (const auto& binding : asked.clients) {
+    const auto grant = grant_of_binding(binding);
+    if (!grant)
+      return refuse("a client must be NAME=PERMALINK, with a name of " + std::string{bots::client_name_rule});
+    out.push_back({*grant, plain});
+  }
   std::map<std::string, std::size_t> sizes;
   for (const auto* list : {&current, &std::as_const(out)})
     for (const auto& each : *list)

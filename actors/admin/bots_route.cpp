@@ -8,6 +8,7 @@
 #include "actors/bots/dispatch/rendezvous.hpp"
 #include "actors/bots/hosting/release_loader.hpp"
 #include "actors/replica/propose_and_wait.hpp"
+#include "actors/requests/client_access.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/setup/cluster_keys.hpp"
@@ -475,6 +476,9 @@ private:
       if (!manifest.open_to_clients.empty() && storage::find_level(txn_) < storage::level_of_spans)
         return fail(ec::configuration,
                     "open_to_clients needs cluster feature level 4; finish the rolling upgrade first");
+      if (!manifest.open_to_named_clients.empty() && storage::find_level(txn_) < level_of_named_clients)
+        return fail(ec::configuration,
+                    "named clients in open_to_clients need cluster feature level 5; finish the rolling upgrade first");
       if (manifest.network && !asked.allow_network)
         return fail(ec::configuration,
                     "this program requires network access; to grant it: signet bot deploy --allow-network");

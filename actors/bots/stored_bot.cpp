@@ -3,6 +3,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
+#include "actors/requests/client_access.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/delivery.hpp"
 #include "messages/util/hooks.hpp"
@@ -46,6 +47,10 @@ bot_party stored_bot::party(const permalink& bot, const permalink& user) { retur
 std::uint32_t stored_bot::level() { return storage::find_level(store_.read()); }
 
 bool stored_bot::is_erased(const permalink& user) { return storage::is_erased(store_.read(), user); }
+
+status stored_bot::check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) {
+  return check_client_access(store_.read(), who_, program, client, {.actor = actor, .name = type, .is_type = true});
+}
 
 std::optional<storage::invocation_row> stored_bot::invocation_of(const permalink& user, std::uint64_t letter) {
   return letter == 0 ? std::nullopt : storage::find_invocation_of_letter(store_.read(), who_, user, letter);

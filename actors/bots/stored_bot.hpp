@@ -34,6 +34,7 @@ public:
   bot_party party(const permalink& bot, const permalink& user) override;
   std::uint32_t level() override;
   bool is_erased(const permalink& user) override;
+  status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) override;
   std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) override;
   cause_content content_of(const permalink& user, const bot_cause& cause, bool with_signature) override;
   wall_ms arrival_of(const bot_cause& cause) override;

@@ -15,14 +15,17 @@ struct bot_query {
   std::string name{};
   permalink asker{}; ///< zero: an operator, or a turn with no person behind it
   std::string text{};
-  bool is_from_client = false; ///< clients have a queue of their own, so they cannot crowd out turns and operators
+  /// A client reaches only what is open to it. Clients also have a queue of their own, so they cannot crowd out turns
+  /// and operators.
+  bool is_from_client = false;
 };
 
 struct query_outcome {
   enum class kind : std::uint8_t {
     answered,
     refused,     ///< by the handler
-    unknown,     ///< there is no such bot, kind of actor or query
+    unknown,     ///< there is no such bot, kind of actor or query, or it is closed to clients
+    denied,      ///< only other clients may ask
     failed,      ///< the handler has thrown, crashed, timed out or tried to change something
     unavailable, ///< the query did not run, and may be repeated
   };

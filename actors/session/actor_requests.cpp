@@ -1,5 +1,5 @@
 // Handles the topics `actor`, which tells whether a request would be passed on, and `progress` (docs/protocol.md, 22).
-#include "actor_rules.hpp"
+#include "actors/requests/client_access.hpp"
 #include "actors/session/request_context.hpp"
 #include "messages/entries/actor_request.hpp"
 #include "signet/turn_json.hpp"
@@ -35,10 +35,10 @@ void handle_actor_request(request_context& context, const client_request& reques
   const auto release = storage::find_release(txn, bot);
   if (!release)
     return request.refuse({ec::not_found, "the recipient is not a deployed bot"});
-  const auto closed =
-      bots::check_open_to_clients(bots::read_manifest(release->manifest), json_fields::text(request.fields, "kind"),
-                                  json_fields::text(request.fields, "name"));
-  closed ? request.refuse({ec::not_found, *closed}) : request.answer();
+  const auto allowed = check_client_access(
+      txn, bot, bots::read_manifest(release->manifest), request.who,
+      {json_fields::text(request.fields, "kind"), json_fields::text(request.fields, "name"), request.has("is_type")});
+  allowed ? request.answer() : request.refuse(allowed.error());
 }
 
 void handle_progress_request(request_context& context, const client_request& request) {

@@ -17,6 +17,7 @@ void answer_query(const client_request& request, const query_outcome& outcome) {
     case query_outcome::kind::refused: return request.answer({{"refusal", outcome.text}});
     case query_outcome::kind::failed: return request.answer({{"failed", true}});
     case query_outcome::kind::unknown: return request.refuse({ec::not_found, outcome.text});
+    case query_outcome::kind::denied: return request.refuse({ec::not_authorized, outcome.text});
     case query_outcome::kind::unavailable: return request.answer(ec::overloaded);
   }
 }
@@ -24,20 +25,17 @@ void answer_query(const client_request& request, const query_outcome& outcome) {
 } // namespace
 
 void handle_query_request(request_context& context, const client_request& request) {
-  const auto own_conversation = actor_of_user(request.who);
   const auto text_or = [&](const char* field, std::string_view usual) {
     return std::string{request.has(field) ? json_fields::text(request.fields, field) : usual};
   };
   bot_query query{.bot = request.id<permalink>("bot"),
-                  .actor = text_or("actor", own_conversation),
+                  .actor = text_or("actor", actor_of_user(request.who)),
                   .name = std::string{json_fields::text(request.fields, "name")},
                   .asker = request.who,
                   .text = text_or("text", ""),
                   .is_from_client = true};
   if (!context.admit(context.lookups, request, query_cost))
     return;
-  if (query.actor.starts_with("user/") && query.actor != own_conversation)
-    return request.refuse({ec::not_authorized, "a client can query only its own conversation"});
   // The session of such an identity is about to be closed.
   if (const auto txn = context.services.disk->read();
       storage::is_erased(txn, request.who) || storage::read_person(txn, request.who).banned)

@@ -179,8 +179,10 @@ SIGNET_BOT(room) {
   each.on_dead_letter(skip);
   each.on_timer("send", [](context& c) { send_on(c); });
   // Clients ask before they appoint an admin, because earlier releases of this bot know none.
+  each.open_to_clients("has-admins");
   each.on_query("has-admins", [](context& c) { c.reply("yes"); });
   // Retention may have deleted the newest charter, or a removal, from an admin's inbox.
+  each.open_to_clients("charter");
   each.on_query("charter", [](context& c) {
     c.reply(std::to_string(c.state<Room>().getCharter()) + (may_admit(c, {}) ? " admin" + named_outsiders(c) : ""));
   });

@@ -6,7 +6,7 @@ target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp
-  journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp step_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
+  client_rules.cpp journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp step_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
 target_include_directories(signet_bot_turn PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_bot_turn PUBLIC signet_bytes
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)

@@ -120,15 +120,6 @@ std::optional<std::string> validate_mail_address(const actor_mail& mail, const s
   return std::nullopt;
 }
 
-std::optional<std::string> check_open_to_clients(const program_manifest& program, std::string_view actor,
-                                                 std::string_view name) {
-  const std::string kind{actor.substr(0, actor.find('/'))};
-  if (std::ranges::count(program.open_to_clients, kind + "/" + std::string{name}) > 0)
-    return std::nullopt;
-  return "bot " + program.name + " has no kind \"" + kind + "\" that lists \"" + std::string{name} +
-         "\" in open_to_clients";
-}
-
 bool names_callee(std::string_view payload) {
   constexpr std::string_view of_names = "abcdefghijklmnopqrstuvwxyz0123456789-_";
   const auto bot_end = payload.find_first_not_of(of_names);

@@ -52,8 +52,4 @@ private:
   std::size_t max_, bytes_ = 0;
 };
 
-/// Why no client may send this type to this KIND/KEY, or run this query through a gateway. Nothing: it may.
-std::optional<std::string> check_open_to_clients(const program_manifest& program, std::string_view actor,
-                                                 std::string_view name);
-
 } // namespace signet::bots

@@ -24,9 +24,17 @@ constexpr std::string_view erased_caller_error =
     "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
     "result, then drop this letter";
 
+/// A handler that waits for one call takes any answer for it, and another bot can guess the number of that call.
+bool answers_wait(const actor_mail& answer, const journal_step& step, std::uint64_t turn) {
+  const bool is_from_stranger =
+      !answer.bot.empty() && names_callee(step.awaits) && !step.awaits.starts_with(answer.bot + "/");
+  return turn == turn_of_call(answer.call) && !is_from_stranger;
+}
+
 turn_start decide_answer_start(const actor_mail& answer, const turn_situation& now) {
   const bool is_awaited =
-      now.is_retry || (now.is_calling && (now.last_step == nullptr || now.last_number == turn_of_call(answer.call)));
+      now.is_retry ||
+      (now.is_calling && (now.last_step == nullptr || answers_wait(answer, *now.last_step, now.last_number)));
   if (!is_awaited)
     return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry &&
                    (answer.call & call_is_optional) == 0

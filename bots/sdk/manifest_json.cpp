@@ -1,6 +1,7 @@
 #include "signet/turn_json.hpp"
 
 #include "actor_json.hpp"
+#include "client_rules.hpp"
 
 #include <algorithm>
 
@@ -18,6 +19,33 @@ bool is_name(std::string_view name) {
 
 std::uint32_t number(json_fields& fields, const char* name, std::uint32_t usual, std::uint32_t min, std::uint32_t max) {
   return static_cast<std::uint32_t>(fields.find_number(name, min, max).value_or(usual));
+}
+
+void check_opened(json_fields& fields, const char* field, const std::string& entry, const program_manifest& manifest) {
+  const auto slash = entry.find('/');
+  if (slash == std::string::npos || slash + 1 == entry.size() || std::ranges::count(manifest.actors, entry.substr(0, slash)) == 0)
+    fields.refuse(field, "has an entry that is not KIND/TYPE or KIND/QUERY with a declared kind");
+}
+
+void read_named_clients(json_fields& fields, program_manifest& into) {
+  constexpr auto field = "open_to_named_clients";
+  const auto* entries = fields.find(field);
+  if (entries == nullptr)
+    return;
+  if (!entries->is_object() || entries->empty())
+    fields.refuse(field, "is not an object with at least one entry");
+  for (const auto& item : entries->items()) {
+    const auto& entry = item.key();
+    check_opened(fields, field, entry, into);
+    if (std::ranges::count(into.open_to_clients, entry) > 0)
+      fields.refuse(field, "names clients for " + entry + ", which is also open to everybody");
+    auto& names = into.open_to_named_clients[entry];
+    each(&item.value(), field, [&](const json& name) {
+      if (!name.is_string() || !is_client_name(name.get<std::string>()))
+        fields.refuse(field, "gives " + entry + " a client whose name is not " + std::string{client_name_rule});
+      names.push_back(name.get<std::string>());
+    });
+  }
 }
 
 } // namespace
@@ -38,6 +66,8 @@ std::string to_text(const program_manifest& manifest) {
     out["queries"] = manifest.queries;
   if (!manifest.open_to_clients.empty())
     out["open_to_clients"] = manifest.open_to_clients;
+  if (!manifest.open_to_named_clients.empty())
+    out["open_to_named_clients"] = manifest.open_to_named_clients;
   return out.dump(2);
 }
 
@@ -75,11 +105,10 @@ program_manifest read_manifest(std::string_view text) {
   });
   each(fields.find("open_to_clients"), "open_to_clients", [&](const json& entry) {
     const auto name = entry.is_string() ? entry.get<std::string>() : "";
-    const auto slash = name.find('/');
-    if (slash == std::string::npos || slash + 1 == name.size() || std::ranges::count(out.actors, name.substr(0, slash)) == 0)
-      fields.refuse("open_to_clients", "has an entry that is not KIND/TYPE or KIND/QUERY with a declared kind");
+    check_opened(fields, "open_to_clients", name, out);
     out.open_to_clients.push_back(name);
   });
+  read_named_clients(fields, out);
   fields.end();
   return out;
 }

@@ -106,6 +106,14 @@ void kind_of_actors::open_to(std::string_view bot) { parts_->open_to.emplace_bac
 void kind_of_actors::open_to_clients(std::string_view type_or_query) {
   parts_->whole->manifest.open_to_clients.push_back(parts_->manifest.name + "/" + std::string{type_or_query});
 }
+void kind_of_actors::open_to_clients(std::string_view type_or_query, const std::vector<std::string>& names) {
+  if (names == std::vector<std::string>{"*"})
+    return open_to_clients(type_or_query);
+  auto& manifest = parts_->whole->manifest;
+  auto& named = manifest.open_to_named_clients[parts_->manifest.name + "/" + std::string{type_or_query}];
+  named.insert(named.end(), names.begin(), names.end());
+  read_manifest(to_text(manifest));
+}
 void program::timeout(milliseconds of_a_turn) {
   parts_->manifest.turn_timeout_ms = static_cast<std::uint32_t>(of_a_turn.count());
   check();

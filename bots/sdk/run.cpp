@@ -53,8 +53,19 @@ void dispatch(const program::parts& program, const presence_changed& presence, c
   call(presence.online ? program.online : program.offline, c);
 }
 
+bool is_unauthorized(const program::parts& program, const actor_mail* mail) {
+  return mail != nullptr && !mail->bot.empty() && std::ranges::count(program.open_to, mail->bot) == 0;
+}
+
+/// Mail from a bot that may not write to the kind runs none of its handlers.
+void run_dead_letter_handler(const context::parts& parts, context& c) {
+  const auto* mail = std::get_if<actor_mail>(&parts.cause());
+  if (!is_unauthorized(parts.declared, mail) || mail->answers())
+    call(parts.declared.last_word, c);
+}
+
 void dispatch(const program::parts& program, const actor_mail& mail, context& c) {
-  if (!mail.bot.empty() && std::ranges::count(program.open_to, mail.bot) == 0) {
+  if (is_unauthorized(program, &mail)) {
     c.attempts(1);
     throw error{"bot " + mail.bot + " has written to it, and its kind does not say open_to(\"" + mail.bot + "\")"};
   }
@@ -237,8 +248,7 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   result.seals.clear();
   const auto* mail = std::get_if<actor_mail>(&parts.cause());
   const bool was_called = parts.course.answered || parts.answer(mail_kind::refusal, "This could not be done.");
-  const bool is_unauthorized = mail && !mail->bot.empty() && std::ranges::count(parts.declared.open_to, mail->bot) == 0;
-  result.rule = {.pause = was_called || is_unauthorized ? false : parts.declared.pause};
+  result.rule = {.pause = was_called || is_unauthorized(parts.declared, mail) ? false : parts.declared.pause};
   return std::move(result);
 }
 
@@ -259,7 +269,7 @@ std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue
     if (suspended != nullptr)
       resume(parts.course, *suspended);
     else if (parts.request.given_up)
-      call(parts.declared.last_word, c);
+      run_dead_letter_handler(parts, c);
     else if (!parts.course.past.empty() || !is_unawaited(parts.request))
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
     // A handler that suspends also destroys the dialogues that it would have run later.

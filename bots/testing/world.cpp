@@ -1,4 +1,5 @@
 #include "context_parts.hpp"
+#include "client_rules.hpp"
 #include "node.hpp"
 
 #include <algorithm>
@@ -106,7 +107,12 @@ void person::got_nothing() {
 std::string person::query(std::string_view name, std::string_view text) { return query(name, "user", id_, text); }
 
 std::string person::query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text) {
-  return node_.reply_to_query(find_actor(node_, *node_.find_bot(bot_), kind, key), name, text, id_);
+  const auto& actor = find_actor(node_, *node_.find_bot(bot_), kind, key);
+  const auto has_name = [&](const std::string& client) { return client == name_; };
+  const auto refusal = bots::check_client(node_.find_bot(actor.bot)->program->manifest(), {kind.substr(kind.find('/') + 1), name}, has_name);
+  if (refusal && actor.user != id_)
+    throw failure{refusal->sentence};
+  return node_.reply_to_query(actor, name, text, id_);
 }
 
 // ---- world -----------------------------------------------------------------------------------------------------------

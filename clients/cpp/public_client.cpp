@@ -149,8 +149,9 @@ std::string client::query(const std::string& bot, const std::string& name, const
   result<core::query_reply> reply;
   value_or_throw(state_->connection.run([&](core::client& node) {
     reply = core::query_bot(node, who, name, text, actor);
-    // Any failure of this function closes the connection, which an unknown query must not do.
-    return reply || reply.error().code == ec::not_found ? status{} : tl::make_unexpected(reply.error());
+    // Any failure of this function closes the connection, which an unknown or forbidden query must not do.
+    const bool is_decided = reply || reply.error().code == ec::not_found || reply.error().code == ec::not_authorized;
+    return is_decided ? status{} : tl::make_unexpected(reply.error());
   }));
   auto said = value_or_throw(std::move(reply));
   if (said.how != core::query_reply::kind::answered)

@@ -47,13 +47,14 @@ status read_actor_request(const exchange& at, actor_request& into) {
 }
 
 error lookup_failure(const error& cause) {
-  const bool is_decided = cause.code == ec::not_found || cause.code == ec::overloaded || cause.code == ec::rate_limited;
+  constexpr std::array decided{ec::not_found, ec::not_authorized, ec::overloaded, ec::rate_limited};
+  const bool is_decided = std::ranges::count(decided, cause.code) > 0 && !client_core::is_login_denied(cause);
   return is_decided ? cause : cluster_unavailable(cause);
 }
 
-status check_open_to_clients(const exchange& at, const permalink& bot, const std::string& actor,
-                             const std::string& name) {
-  return at.shared.lookups.check_open(*at.user.config, bot, actor.substr(0, actor.find('/')), name)
+status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type) {
+  const auto kind = call.request.actor.substr(0, call.request.actor.find('/'));
+  return at.shared.lookups.check_open(*at.user.config, call.bot, kind, call.request.type, is_type)
       .map_error(lookup_failure);
 }
 

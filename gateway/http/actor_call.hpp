@@ -22,9 +22,8 @@ struct actor_outcome {
 
 /// Reads the body into the request, and checks all of that.
 status read_actor_request(const exchange& at, actor_request& into);
-/// Fails unless the kind lists this type or query in open_to_clients.
-status check_open_to_clients(const exchange& at, const permalink& bot, const std::string& actor,
-                             const std::string& name);
+/// Fails unless the kind opens the type of the call to the account. Without `is_type`, that is the name of a query.
+status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type = true);
 /// The error for HTTP after a failure of the lookup_pool.
 error lookup_failure(const error& cause);
 /// Sends the request. `respond` returns whether the client has taken the response.

@@ -54,9 +54,7 @@ status send_to_actor(const exchange& at, const std::string&) {
       .and_then([&] { return add_idempotency_key(at, *call); })
       .and_then([&] {
         // The error of the check would say that nothing was sent, which is not true of a repeat.
-        return call->key && is_key_known(at, call->key->name)
-                   ? status{}
-                   : check_open_to_clients(at, call->bot, call->request.actor, call->request.type);
+        return call->key && is_key_known(at, call->key->name) ? status{} : check_open_to_clients(at, *call);
       })
       .and_then([&] { return call_actor(at, *call, respond); });
 }
@@ -74,7 +72,7 @@ status query_actor(const exchange& at, const std::string& name) {
   };
   return check_actor_request(call->request)
       .and_then([&] { return client_core::validate_query(name, text, actor); })
-      .and_then([&] { return check_open_to_clients(at, call->bot, actor, name); })
+      .and_then([&] { return check_open_to_clients(at, *call, false); })
       .and_then([&] {
         return at.shared.lookups.run(*at.user.config, ask).and_then([&] { return reply; }).map_error(lookup_failure);
       })
@@ -92,13 +90,11 @@ status take_hook(const exchange& at, const std::string& secret) {
   for (const auto& name : hook.headers)
     if (at.request.headers.contains(name))
       call.request.headers[name] = at.request.header(name);
-  return read_actor_request(at, call.request)
-      .and_then([&] { return check_open_to_clients(at, call.bot, call.request.actor, hook.type); })
-      .and_then([&] {
-        return call_actor(at, call, [&](const send_answer& answer, const actor_outcome& outcome) {
-          return respond_with_outcome(at, outcome, answer.sent.link.hex());
-        });
-      });
+  return read_actor_request(at, call.request).and_then([&] { return check_open_to_clients(at, call); }).and_then([&] {
+    return call_actor(at, call, [&](const send_answer& answer, const actor_outcome& outcome) {
+      return respond_with_outcome(at, outcome, answer.sent.link.hex());
+    });
+  });
 }
 
 } // namespace signet::gateway

@@ -70,12 +70,15 @@ status lookup_pool::ask_about_actor(const account_config& account, const nlohman
 }
 
 status lookup_pool::check_open(const account_config& account, const permalink& bot, const std::string& kind,
-                               const std::string& name) {
-  if (const std::lock_guard lock{mutex_}; open_.contains({bot, kind, name}))
+                               const std::string& name, bool is_type) {
+  if (const std::lock_guard lock{mutex_}; open_.contains({account.id, bot, kind, name, is_type}))
     return {};
-  return ask_about_actor(account, {{"bot", bot.hex()}, {"kind", kind}, {"name", name}}).map([&] {
+  nlohmann::json request{{"bot", bot.hex()}, {"kind", kind}, {"name", name}};
+  if (is_type)
+    request["is_type"] = true;
+  return ask_about_actor(account, request).map([&] {
     const std::lock_guard lock{mutex_};
-    open_.emplace(bot, kind, name);
+    open_.emplace(account.id, bot, kind, name, is_type);
   });
 }
 

@@ -11,7 +11,7 @@ namespace signet::gateway {
 /// Whether the node has decided about the request, so that its connection is still good.
 template <class T>
 bool is_answer_of_node(const result<T>& answer) {
-  constexpr std::array decided{ec::not_found, ec::overloaded, ec::rate_limited, ec::wrong_format};
+  constexpr std::array decided{ec::not_found, ec::not_authorized, ec::overloaded, ec::rate_limited, ec::wrong_format};
   return answer || std::ranges::count(decided, answer.error().code) > 0;
 }
 
@@ -24,9 +24,10 @@ public:
   /// `work` sees everything that the cluster had committed at `fresh_at`, which may take a new login.
   status run(const account_config& account, const std::function<status(client_core::client&)>& work,
              client_core::deadline fresh_at = {});
-  /// Whether the bot takes this type or query for that kind. A yes is remembered for a second. not_found: it does not.
+  /// Whether the bot takes this type or query from the account. A yes is remembered for a second, because the node
+  /// checks each request again. not_found: it is closed to clients. not_authorized: it is open only to others.
   status check_open(const account_config& account, const permalink& bot, const std::string& kind,
-                    const std::string& name);
+                    const std::string& name, bool is_type);
   /// not_found: it is unknown, used or expired.
   status check_callback(const account_config& account, const permalink& bot, const std::string& token);
   /// Call it every second.
@@ -47,7 +48,7 @@ private:
   const node_access& access_;
   std::mutex mutex_;
   std::map<account_id, connections> by_account_;
-  std::set<std::tuple<permalink, std::string, std::string>> open_;
+  std::set<std::tuple<account_id, permalink, std::string, std::string, bool>> open_;
   /// Anyone can post to an invalid callback URL, and all accounts share the nodes' limit on logins from one address.
   client_core::deadline next_refresh_{};
 };

@@ -48,7 +48,8 @@ struct configure_request {
   std::string bot{};
   std::map<std::string, std::string> set{}, secrets{};
   std::vector<std::string> unset{}, hosts{}, addresses{};
-  SIGNET_JSON_FIELDS(bot, set, secrets, unset, hosts, addresses)
+  std::vector<std::string> clients{}; ///< as NAME=PERMALINK
+  SIGNET_JSON_FIELDS(bot, set, secrets, unset, hosts, addresses, clients)
 };
 
 struct control_request {
@@ -253,7 +254,8 @@ struct actor_page {
 struct configuration {
   std::map<std::string, std::string> settings{};
   std::vector<std::string> hosts{}, addresses{};
-  SIGNET_JSON_FIELDS(settings, hosts, addresses)
+  std::vector<std::string> clients{}; ///< as NAME=PERMALINK
+  SIGNET_JSON_FIELDS(settings, hosts, addresses, clients)
 };
 
 /// What a removal would delete.

@@ -1,5 +1,6 @@
 #include "actors/bots/hosting/bot_settings.hpp"
 
+#include "actors/requests/client_access.hpp"
 #include "recorded_settings.hpp"
 
 #include <sstream>
@@ -37,6 +38,8 @@ void bot_settings::take(const std::vector<bot_setting>& changes, const data_key*
       grants.hosts.insert(each.name.substr(host_grant.size()));
     } else if (each.name.starts_with(address_grant)) {
       grants.addresses.insert(each.name.substr(address_grant.size()));
+    } else if (each.name.starts_with(client_grant)) {
+      clients.insert(each.name.substr(client_grant.size()));
     } else if (!is_secret || key == nullptr) {
       values[each.name] = is_secret ? secret_shown : as_text(each.value);
     } else if (const auto opened = key->decrypt(as_bytes(each.name), each.value)) {

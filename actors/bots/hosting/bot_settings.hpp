@@ -1,5 +1,6 @@
 #pragma once
-// What the operator has set for a bot. Grants stand among the settings as "host NAME:PORT" and "address ADDRESS".
+// What the operator has set for a bot. Grants stand among the settings as "host NAME:PORT", "address ADDRESS"
+// and "client NAME=PERMALINK".
 
 #include "messages/entries/actor_parts.hpp"
 #include "messages/envelope/data_key.hpp"
@@ -27,6 +28,7 @@ public:
 
   bots::text_map values;
   http_grants grants;
+  std::set<std::string> clients; ///< as NAME=PERMALINK
 
 private:
   /// Also replaced ones, which turns and requests at work still know. One that begins with another comes before it.

@@ -3,6 +3,7 @@
 #include "actor_rules.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "actors/requests/client_access.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
@@ -27,6 +28,14 @@ query_outcome query_failed(std::string why) { return {query_outcome::kind::faile
 bool is_one_line(std::string_view text, std::size_t size_bytes_max) {
   return is_clean_text(as_bytes(text), size_bytes_max) &&
          std::ranges::none_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7F; });
+}
+
+status check_asker(const storage::read_txn& txn, const bot_query& query, const bots::program_manifest& program) {
+  if (!query.is_from_client || query.actor == actor_of_user(query.asker))
+    return {};
+  if (query.actor.starts_with(conversation_prefix))
+    return fail(ec::not_authorized, "a client can query only its own conversation");
+  return check_client_access(txn, query.bot, program, query.asker, {query.actor, query.name});
 }
 
 /// Empty: the result only reads.
@@ -69,6 +78,10 @@ or_query_outcome<query_target> find_query_target(const storage::read_txn& txn, c
       std::ranges::count(out.manifest.queries, is_conversation ? query.name : kind + "/" + query.name) == 0)
     return no_such_query("bot " + bot->name + " has no query \"" + clean(query.name, quoted_name_bytes_max) +
                          "\" for " + (is_conversation ? "conversations" : "the kind " + kind));
+  if (const auto allowed = check_asker(txn, query, out.manifest); !allowed)
+    return tl::make_unexpected(query_outcome{allowed.error().code == ec::not_found ? query_outcome::kind::unknown
+                                                                                   : query_outcome::kind::denied,
+                                             allowed.error().context});
   return out;
 }
 
@@ -147,6 +160,7 @@ bot_fetched answer_of_query(std::uint64_t id, query_outcome outcome) {
     case kind::refused: return {id, bot_fetched::kind::answered, bots::to_answer({400, std::move(outcome.text)})};
     case kind::unavailable: return {id, bot_fetched::kind::away, std::move(outcome.text)};
     case kind::unknown:
+    case kind::denied:
     case kind::failed: break;
   }
   return {id, bot_fetched::kind::refused, "a query has failed: " + outcome.text};

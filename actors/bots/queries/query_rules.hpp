@@ -17,7 +17,7 @@ struct query_target {
   log_index release{};
   bots::program_manifest manifest;
 };
-/// Fails with `unknown` unless that release declares the query for this actor or conversation.
+/// Fails unless that release declares the query for this actor or conversation, and the asker may run it.
 or_query_outcome<query_target> find_query_target(const storage::read_txn& txn, const bot_query& query);
 
 /// The request for one run of the handler. `reads` are those that earlier runs have asked for; they are all read again,

@@ -106,6 +106,8 @@ public:
   virtual bot_party party(const permalink& bot, const permalink& user) = 0;
   virtual std::uint32_t level() = 0;  ///< of the cluster
   virtual bool is_erased(const permalink& user) = 0;
+  /// Whether this client may send that type to that actor: see check_client_access.
+  virtual status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) = 0;
   /// See storage::read_mailbox.
   virtual std::vector<mail_place> mailbox(const permalink& user, const mail_place& after, std::size_t max) = 0;
   /// KIND/KEY. It is empty for a person.

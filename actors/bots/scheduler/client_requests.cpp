@@ -1,6 +1,5 @@
 #include "actors/bots/scheduler/client_requests.hpp"
 
-#include "actor_rules.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "invocation_rules.hpp"
@@ -36,7 +35,7 @@ public:
       const auto& why = actor.error();
       context_.orders.emplace_back(
           tell_of_bot{"request_refused", actor_of_user(turn_.user), "a request was refused: " + why.context});
-      refuse(why.code == ec::not_found ? refusal_type : failure_type, why.context, message.link);
+      refuse(request && !request->callback.empty() ? refusal_type : failure_type, why.context, message.link);
       return end(turn_span::role::request);
     }
     mail_head head{mail_head::kind::call,
@@ -106,10 +105,10 @@ public:
 
 private:
   result<std::string> find_actor(const actor_request& request) {
-    if (request.callback.empty()) {
-      const auto closed = bots::check_open_to_clients(context_.standing.program, request.actor, request.type);
-      return closed ? fail(ec::not_authorized, *closed) : result<std::string>{request.actor};
-    }
+    if (request.callback.empty())
+      return context_.reads.check_request(context_.standing.program, turn_.user, request.actor, request.type).map([&] {
+        return request.actor;
+      });
     const auto callback = parse_callback_token(request.callback);
     const auto timer = callback ? find_callback(*callback) : std::nullopt;
     const bool is_in_time = timer && context_.reads.arrival_of(turn_.cause) < timer->due;

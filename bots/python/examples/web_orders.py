@@ -1,14 +1,15 @@
 """Orders that are used only over HTTP: a signed webhook pays, a callback approves a refund, and a report streams progress.
 
-It needs the settings `webhook_secret` and `callback_url`. docs/bots/actors-http.md shows the requests.
+It needs the settings `webhook_secret` and `callback_url`, and a client with the name `shop`.
+docs/bots/actors-http.md shows the requests.
 """
 import hmac
 
 from signet_bot import HOUR_MS, Bot, CallFailed, Context
 
 bot = Bot("orders")
-payments = bot.actor_kind("payments", open_to_clients=["Event"])
-order = bot.actor_kind("order", open_to_clients=["Refund", "Report", "status"])
+payments = bot.actor_kind("payments", open_to_clients=["Event"])  # its handler checks the provider's signature
+order = bot.actor_kind("order", open_to_clients={"Refund": ["shop"], "Report": ["shop"], "status": ["shop"]})
 
 
 @payments.on("Event", attempts=1)

@@ -5,6 +5,7 @@ import re
 import sys
 from typing import Any, Callable, Iterable, TypeVar
 
+from .clients import ClientAccess, OpenToClients
 from .context import Context
 from .diagnostics import Run
 from .errors import LATE, Error, Lacking, Refused, describe
@@ -44,14 +45,12 @@ def _check_rule(rule: Json) -> None:
 class Kind:
     """The handlers of one kind of actors. `rule`: attempts, retry_ms (how long an outage is retried), pause (at a dead letter)."""
 
-    def __init__(self, open_to: Iterable[str] = (), open_to_clients: Iterable[str] = (), **rule: Any) -> None:
+    def __init__(self, open_to: Iterable[str] = (), open_to_clients: OpenToClients = (), **rule: Any) -> None:
         self._handlers: dict[str | None, tuple[Handler, Json]] = {}
         self._queries: dict[str, Handler] = {}
         _check_rule(rule)
         self._open_to, self._rule = {"", *([open_to] if isinstance(open_to, str) else open_to)}, rule
-        if isinstance(open_to_clients, bool):
-            raise TypeError('open_to_clients lists types and queries, as in open_to_clients=["Pay", "status"]')
-        self._open_to_clients = {open_to_clients} if isinstance(open_to_clients, str) else set(open_to_clients)
+        self._clients = ClientAccess(open_to_clients)
 
     def on(self, what: str | None, **rule: Any) -> Callable[[Declared], Declared]:
         """Declares the handler for the type of a message ("text", or that of an object), "message" for all other types,
@@ -85,6 +84,10 @@ class Kind:
         """Declares the dead-letter handler. Its messages, tells and timers count, and its state and rows do not."""
         return self.on(None)(handler)
 
+    def _is_unauthorized(self, request: Json) -> bool:
+        """Whether the cause is mail from a bot that may not write to this kind."""
+        return request.get("mail", {}).get("bot", "") not in self._open_to
+
     def _find_handler(self, request: Json) -> tuple[Handler, Json]:
         usual: Handler = _skip
         if "timer" in request:
@@ -93,7 +96,7 @@ class Kind:
             wanted = ["timer:" + request["timer"]["name"], "timer:"]
             usual = _raising(Error('this bot has no handler for that timer; declare one with on("timer:NAME")'))
         elif mail := request.get("mail"):
-            if mail.get("bot", "") not in self._open_to:
+            if self._is_unauthorized(request):
                 why = Error(f"bot {mail['bot']} has written to it, and is not in open_to")
                 return _raising(why), {"attempts": 1, "pause": False}
             if mail["kind"] == "call" and (not mail["type"] or mail["deadline_ms"] <= request["now_ms"]):
@@ -124,17 +127,18 @@ class Bot(Kind):
         self._cached: dict[int, Invocation] = {}  # the suspended handlers that the node has asked this process to keep
 
     def actor_kind(
-        self, name: str, open_to: Iterable[str] = (), *, open_to_clients: Iterable[str] = (), **rule: Any
+        self, name: str, open_to: Iterable[str] = (), *, open_to_clients: OpenToClients = (), **rule: Any
     ) -> Kind:
         """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them.
 
-        `open_to_clients` names the types that every user of the bot may send them, and the queries that a gateway serves.
+        `open_to_clients` lists the types and queries that every client may use, or maps each to the names of the clients
+        that may use it, as in {"Apply": ["*"], "Review": ["desk"]}. `signet bot config --allow-client` binds a name.
         """
         wanted = Kind(open_to, open_to_clients, **rule)
         kind = self._kinds.setdefault(name, wanted)
         if (open_to and wanted._open_to != kind._open_to) or not rule.items() <= kind._rule.items():
             raise ValueError(f"the kind {name} already has other options; give them all to its first actor_kind()")
-        kind._open_to_clients |= wanted._open_to_clients
+        kind._clients.merge(wanted._clients)
         return kind
 
     def describe(self) -> Json:
@@ -145,8 +149,13 @@ class Bot(Kind):
             "last_word": bool(self._kinds) or None in self._handlers,
             "queries": [*self._queries, *of_kinds],
             "open_to_clients": sorted(
-                f"{name}/{each}" for name, kind in self._kinds.items() for each in kind._open_to_clients
+                f"{name}/{each}" for name, kind in self._kinds.items() for each in kind._clients.open
             ),
+            "open_to_named_clients": {
+                f"{name}/{each}": sorted(clients)
+                for name, kind in self._kinds.items()
+                for each, clients in kind._clients.named.items()
+            },
         }
         return {**self.manifest, **{name: value for name, value in derived.items() if value}}
 
@@ -216,7 +225,7 @@ class Bot(Kind):
             for turn in (each for each in (*past, request) if "message" in each):
                 c._take_message(turn)
             c._begin(request)
-            handler = kind._handlers.get(None, (_skip, {}))[0]
+            handler = _skip if kind._is_unauthorized(c.request) else kind._handlers.get(None, (_skip, {}))[0]
         return Invocation(c, handler, rule)
 
     def _prepare_step(self, request: Json) -> Attempt | Json:

@@ -38,9 +38,7 @@ class Person:
     def requests(self, actor: Any, what: Any, type: str = "text", headers: dict[str, str] | None = None) -> None:
         """Sends a request to "KIND/KEY", as a gateway does. Bytes are sent unchanged. `got` gives the response."""
         where = self._world._find(actor, self._bot)
-        kind = where.name.partition("/")[0]
-        if f"{kind}/{type}" not in self._world._bots[where.bot].describe().get("open_to_clients", ()):
-            raise AssertionError(f'bot {where.bot} has no kind "{kind}" that lists "{type}" in open_to_clients')
+        self._check_access(where, type, is_type=True)
         headers = {**(headers or {}), "signet-received-ms": str(self._world.now_ms)}
         call = {"kind": "call", "call": CLIENT_CALL + next(self._world._count), "deadline_ms": NO_DEADLINE}
         self._post(where, what, type, **call, headers={name.lower(): text for name, text in headers.items()})
@@ -53,6 +51,16 @@ class Person:
         assert where.suspended
         where.waiting[-1].callback_of = where.suspended.started_by
 
+    def _check_access(self, where: Conversation, name: str, is_type: bool = False) -> None:
+        """A name in open_to_clients stands for the person who has that name in the test."""
+        manifest, kind = self._world._bots[where.bot].describe(), where.name.partition("/")[0]
+        entry = f"{kind}/{name}"
+        if is_type and entry in manifest.get("queries", ()):
+            raise AssertionError(f'"{name}" is a query, so open_to_clients does not open a type of that name')
+        named = manifest.get("open_to_named_clients", {}).get(entry, ())
+        if entry not in manifest.get("open_to_clients", ()) and self.name not in named:
+            raise AssertionError(f'the kind "{kind}" does not open "{name}" to {self.name} in open_to_clients')
+
     def _post(self, to: Conversation, what: Any, type: str, **fields: Any) -> None:
         body = what if type == "text" or isinstance(what, bytes) else json.dumps(what)
         mail = {"actor": to.name, "about": self.id, "type": type, **signet_bot._write_bytes(body, "text"), **fields}
@@ -60,7 +68,10 @@ class Person:
 
     def query(self, name: str, actor: Any = None, text: str = "") -> Any:
         """Like World.query, as this person. Without an actor, it asks the person's own conversation."""
-        return self._world._ask(self._world._find(actor or self, self._bot), name, text, self.id)
+        where = self._world._find(actor or self, self._bot)
+        if where.name != "user/" + self.id:
+            self._check_access(where, name)
+        return self._world._ask(where, name, text, self.id)
 
     def connects(self) -> None:
         """Notifies the bots that have a handler for "online" or "offline" and know the person. Devices are counted."""

@@ -142,8 +142,10 @@ public:
   void on_query(std::string_view name, handler handle) { on(query_name{name}, std::move(handle)); }
   /// That bot may tell and call them too, and is believed for whom it does.
   void open_to(std::string_view bot);
-  /// Every user of the bot may send them this type, or run this query through a gateway.
+  /// Every client may send them this type, or run this query.
   void open_to_clients(std::string_view type_or_query);
+  /// Only the clients with these names may. An operator binds a name with `signet bot config --allow-client`.
+  void open_to_clients(std::string_view type_or_query, const std::vector<std::string>& names);
 };
 
 /// For tests: stands between handlers and the world outside. It is given each call that context::effect would make, and gives

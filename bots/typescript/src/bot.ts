@@ -1,4 +1,5 @@
 import { splitOnce } from './bytes.js'
+import { describeClients, type ClientEntry } from './clients.js'
 import { Diagnostics } from './diagnostics.js'
 import { BotError } from './errors.js'
 import { Invocations } from './invocations.js'
@@ -66,7 +67,9 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
   describe(): Manifest {
     const { events, queries, hasDeadLetterHandler } = this.declared
     const ofKinds = [...this.#kinds].flatMap(([name, kind]) => kind.declared.queries.map((query) => `${name}/${query}`))
-    const open = [...this.#kinds].flatMap(([name, kind]) => kind.openToClients.map((each) => `${name}/${each}`))
+    const clientEntries = [...this.#kinds].flatMap(([name, kind]) =>
+      kind.clientEntries.map(([entry, names]): ClientEntry => [`${name}/${entry}`, names])
+    )
     const options = this.#options
     return {
       name: this.name,
@@ -81,7 +84,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
       wants_presence: events.includes('online') || events.includes('offline'),
       last_word: hasDeadLetterHandler || this.#kinds.size > 0,
       actors: [...this.#kinds.keys()],
-      ...(open.length > 0 && { open_to_clients: open }),
+      ...describeClients(clientEntries),
       queries: queries.length + ofKinds.length > 0 ? [...queries, ...ofKinds] : undefined
     }
   }

@@ -1,4 +1,5 @@
 import { isGeneratorFunction } from 'node:util/types'
+import { readClientEntries, type ClientEntry, type OpenToClients } from './clients.js'
 import type { Context, QueryContext } from './context.js'
 import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
@@ -25,8 +26,11 @@ export const RETRY_OPTIONS = ['attempts', 'retryFor', 'pause']
 export interface KindOptions extends RetryOptions {
   /** The other bots that may tell and call these actors. */
   openTo?: readonly string[]
-  /** The types that every user of the bot may send to these actors, and the queries that a gateway serves. */
-  openToClients?: readonly string[]
+  /**
+   * The types and queries that every client may use, or the names of the clients that may use each, as in
+   * `{ Apply: ['*'], Review: ['desk'] }`. `signet bot config --allow-client` binds a name.
+   */
+  openToClients?: OpenToClients
 }
 
 interface Route<State> {
@@ -58,6 +62,8 @@ function checkHandler(handler: unknown): void {
 
 /** The handlers of one kind of actors, or of a bot's conversations. */
 export class Kind<State = unknown> {
+  /** @internal */
+  readonly clientEntries: ClientEntry[]
   readonly #options: KindOptions
   readonly #routes = new Map<string, Route<State>>()
   readonly #queries = new Map<string, QueryHandler<State>>()
@@ -67,8 +73,7 @@ export class Kind<State = unknown> {
   constructor(options: KindOptions) {
     checkOptions(options, ['openTo', 'openToClients', ...RETRY_OPTIONS], 'a kind')
     if (!Array.isArray(options.openTo ?? [])) throw new BotError('openTo must be an array of the names of bots')
-    if (!Array.isArray(options.openToClients ?? []))
-      throw new BotError('openToClients must be an array of types and queries')
+    this.clientEntries = readClientEntries(options.openToClients)
     this.#options = options
   }
 
@@ -112,21 +117,22 @@ export class Kind<State = unknown> {
     }
   }
 
-  /** @internal */
-  get openToClients(): readonly string[] {
-    return this.#options.openToClients ?? []
-  }
-
   /** @internal `first` is the turn that started the invocation. */
   route(first: TurnRequest, now: TurnRequest, ofBot: RetryOptions): Route<State> & { rule: FailureRule } {
     const { handler, options, place } = this.#find(first)
     const attempts = options?.attempts ?? this.#options.attempts ?? ofBot.attempts
     const retry_ms = options?.retryFor ?? this.#options.retryFor ?? ofBot.retryFor ?? (attempts ? 0 : 12 * 3_600_000)
+    const deadLetterHandler = this.#isUnauthorized(first.mail?.bot) ? undefined : this.#deadLetterHandler
     return {
-      handler: now.given_up === undefined ? handler : (this.#deadLetterHandler ?? skip.handler),
+      handler: now.given_up === undefined ? handler : (deadLetterHandler ?? skip.handler),
       place,
       rule: { attempts, retry_ms, pause: options?.pause ?? this.#options.pause }
     }
+  }
+
+  /** `bot` has sent the mail. It is absent for this bot's own mail. */
+  #isUnauthorized(bot: string | undefined): boolean {
+    return Boolean(bot && !this.#options.openTo?.includes(bot))
   }
 
   #find({ query, timer, mail, message, presence, now_ms }: TurnRequest): Route<State> {
@@ -144,7 +150,7 @@ export class Kind<State = unknown> {
   }
 
   #findForMail({ kind, bot, type, deadline_ms = Infinity }: Mail, now: number): Route<State> {
-    if (bot && !this.#options.openTo?.includes(bot)) {
+    if (this.#isUnauthorized(bot)) {
       const { handler } = failWith(`bot ${bot} has written to it, and is not in its openTo (open_to) list`)
       return { handler, options: { attempts: 1, pause: false } }
     }

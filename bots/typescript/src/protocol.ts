@@ -243,6 +243,7 @@ export interface Manifest {
   actors?: string[]
   queries?: string[]
   open_to_clients?: string[]
+  open_to_named_clients?: Record<string, readonly string[]>
 }
 
 /** The other end of the mail, as BOT/KIND/KEY. */

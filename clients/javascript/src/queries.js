@@ -40,8 +40,10 @@ export async function runQuery(attachment, bot, name, { text = '', actor }) {
     if (!(answer instanceof SignetError)) return replyOf(answer, name)
     if (answer.code === 'not_found')
       throw new SignetError('not_found', `Cannot run the query: ${Reflect.get(answer, 'answer').detail}`, {
-        advice: 'Check the names of the bot, the query and the actor.'
+        advice: 'Check the names of the bot, the query and the actor, and that its kind opens the query to clients.'
       })
+    if (answer.code === 'not_authorized' && Reflect.get(answer, 'answer')?.detail)
+      throw new SignetError('not_authorized', `Cannot run the query: ${Reflect.get(answer, 'answer').detail}`)
     if (!interruptions.includes(answer.code) || performance.now() > until) throw answer
     await attachment.pause(100)
   }

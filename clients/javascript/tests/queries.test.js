@@ -37,6 +37,8 @@ test('each way to fail has its code', async (t) => {
   await assert.rejects(me.query(bot, 'refuse', { text: 'No.' }), { code: 'query_refused', refusal: 'No.' })
   await assert.rejects(me.query(bot, 'crash'), { code: 'query_failed' })
   await assert.rejects(me.query(bot, 'absent'), { code: 'not_found', message: /has no query "absent"/ })
+  await assert.rejects(me.query(bot, 'only', { actor: 'cell/x' }), { code: 'not_found', message: /open_to_clients/ })
+  await assert.rejects(me.query(bot, 'named', { actor: 'cell/x' }), { code: 'not_authorized', message: /allow-client/ })
   for (const options of [{ actor: `user/${bot}` }, { text: 'x'.repeat(16000) }, { text: 1 }])
     await assert.rejects(me.query(bot, 'echo', options), { code: 'invalid_argument' })
 })

@@ -14,7 +14,9 @@ NAMES = ["state", "rows", "asker", "echo", "version", "setting", "refuse", "resu
 MANIFEST = {
     "name": "inquirer",
     "actors": ["cell"],
-    "queries": NAMES + [f"cell/{name}" for name in NAMES] + ["cell/only"],
+    "queries": NAMES + [f"cell/{name}" for name in NAMES] + ["cell/only", "cell/named"],
+    "open_to_clients": [f"cell/{name}" for name in NAMES],
+    "open_to_named_clients": {"cell/named": ["desk"]},
     "turn_timeout_ms": TIMEOUT_MS,
     "attempts_max": 1,
     "pause_on_dead_letter": False,

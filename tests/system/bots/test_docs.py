@@ -66,6 +66,17 @@ class PythonGuides(unittest.TestCase):
         alice.sends("A7")
         self.assertEqual(alice.query("status", "order/A7"), "awaiting payment")
 
+    def check_kyc(self, world, alice):
+        desk = world.user("desk")
+        alice.requests("case/7", None, "Apply")
+        alice.got("Received.")
+        self.assertRaisesRegex(AssertionError, "to alice", alice.requests, "case/7", "approved", "Review")
+        self.assertRaisesRegex(AssertionError, "to alice", alice.query, "status", "case/7")
+        self.assertRaisesRegex(AssertionError, "is a query", desk.requests, "case/7", None, "status")
+        self.assertEqual(desk.query("status", "case/7"), "in review")
+        desk.requests("case/7", "approved", "Review")
+        self.assertEqual(desk.query("status", "case/7"), "approved")
+
     def check_expenses(self, world, alice):
         alice.sends("Submit 7 120")
         alice.sends("Approve 7 120")

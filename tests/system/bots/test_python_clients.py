@@ -19,7 +19,7 @@ EVENT = b'{"id": "e1", "order": "7", "amount": 20}'
 class Clients(unittest.TestCase):
     def test_the_example_with_crashes(self):
         def scenario(world):
-            web = world.user("web")
+            web = world.user("shop")
             for _ in range(2):
                 signature = "sha256=" + hmac.new(b"s", EVENT, "sha256").hexdigest()
                 web.requests("payments/bank", EVENT, "Event", {"X-Signature": signature})

@@ -228,7 +228,7 @@ class Handles(unittest.TestCase):
 class Queries(unittest.TestCase):
     def test_a_query_returns_objects_and_cannot_wait(self):
         bot = make_bot(lambda c: None)
-        box = bot.actor_kind("box")
+        box = bot.actor_kind("box", open_to_clients=["who"])
         box.on_query("who")(lambda c: c.reply_object("Who", {"key": c.key, "user": c.user}))
 
         @box.on_query("waits")

@@ -96,6 +96,8 @@ class OneNode(ClientTest):
         self.assertEqual(alice.ask("query", "inquirer", "refuse", "No."), [["error", "query_refused", "No."]])
         for name, code in ("crash", "query_failed"), ("absent", "not_found"):
             self.assertEqual(alice.ask("query", "inquirer", name)[0][:2], ["error", code])
+        for name, code in ("only", "not_found"), ("named", "not_authorized"):
+            self.assertEqual(alice.ask("query", "inquirer", name, "x", "cell/x")[0][:2], ["error", code])
         self.assertEqual(alice.ask("query", "inquirer", "echo", "x", "user/" + "0" * 64)[0][1], "configuration")
 
     def test_the_library_and_the_command_line_read_each_other(self) -> None:

@@ -213,4 +213,16 @@ BOOST_AUTO_TEST_CASE(a_manifest_comes_back_and_its_numbers_have_ranges) {
     BOOST_CHECK_THROW(read_manifest(wrong), std::invalid_argument);
 }
 
+BOOST_AUTO_TEST_CASE(a_manifest_opens_an_entry_to_everybody_or_to_named_clients) {
+  const auto with = [](const std::string& named) {
+    return read_manifest(R"({"name":"a","actors":["k"],"open_to_clients":["k/All"],"open_to_named_clients":)" + named + "}");
+  };
+  const auto manifest = with(R"({"k/Some":["desk","Night.shift"],"k/None":[]})");
+  BOOST_TEST(manifest.open_to_named_clients.at("k/Some").size() == 2u);
+  BOOST_TEST((read_manifest(to_text(manifest)) == manifest));
+  for (const auto* wrong : {"{}", "[]", R"({"k/All":["desk"]})", R"({"other/Some":["desk"]})", R"({"k/Some":"desk"})",
+                            R"({"k/Some":["desk","*"]})", R"({"k/Some":["a=b"]})", R"({"k/Some":[""]})"})
+    BOOST_CHECK_THROW(with(wrong), std::invalid_argument);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

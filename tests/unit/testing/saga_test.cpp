@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(an_order_keeps_its_payment_window_when_the_setting_changes)
     alice.got("Order a is reserved.");
     w.configures("payment_window_ms", window_ms);
     w.advance(14min);
-    BOOST_TEST(alice.query("status", "order", "a") == "awaiting payment");
+    BOOST_TEST(w.query("status", "order", "a") == "awaiting payment");
     alice.sends("pay a");
     w.advance(1min);
     alice.got("Order a is confirmed.");

@@ -69,6 +69,15 @@ bots::dialogue await_two_calls(context& c) {
 
 } // namespace
 
+SIGNET_BOT(guards_cases) {
+  auto& cases = actor_kind("case");
+  for (const auto* name : {"open", "named", "closed"})
+    cases.on_query(name, [](context& c) { c.reply("seen"); });
+  cases.open_to_clients("open");
+  cases.open_to_clients("named", {"desk"});
+  cases.on_dead_letter([](context& c) { c.send(c.user(), "the state"); });
+}
+
 SIGNET_BOT(answers_queries) {
   on_text([](context& c) { c.state<saga::Order>().setStatus(std::string{c.text()}); });
   // The builder's getter copies the default of this field into the state.
@@ -207,6 +216,28 @@ BOOST_AUTO_TEST_CASE(explore_varies_the_winner_of_calls_and_of_requests) {
     co_return;
   };
   BOOST_TEST((explored_replies_of(requests) == both));
+}
+
+BOOST_AUTO_TEST_CASE(a_person_queries_only_what_a_kind_opens_to_them) {
+  world w{guards_cases_program()};
+  auto& alice = w.user("alice");
+  auto& desk = w.user("desk");
+  BOOST_TEST(alice.query("open", "case", 1) == "seen");
+  BOOST_TEST(desk.query("named", "case", 1) == "seen");
+  BOOST_TEST(w.query("closed", "case", 1) == "seen");
+  BOOST_TEST(has(failure_of([&] { alice.query("named", "case", 1); }), "may not use"));
+  BOOST_TEST(has(failure_of([&] { desk.query("closed", "case", 1); }), "open_to_clients=[\"closed\"]"));
+}
+
+BOOST_AUTO_TEST_CASE(mail_from_a_bot_that_is_not_allowed_runs_no_dead_letter_handler) {
+  const scripted_bot stranger{[](context& c) -> bots::dialogue {
+    c.tell("guards_cases/case", 1, "");
+    co_return;
+  }};
+  world w{{guards_cases_program(), stranger}};
+  w.user("alice", "scripted").sends("");
+  BOOST_TEST(w.dead_letters().size() == 1U);
+  w.user("alice").got_nothing();
 }
 
 BOOST_AUTO_TEST_CASE(a_query_may_read_through_a_builder_but_not_write) {

@@ -11,7 +11,7 @@ namespace signet::cli {
 namespace {
 
 struct bot_config_flags : of_bots::bot_flags {
-  std::vector<std::string> set, secrets, unset, hosts, addresses;
+  std::vector<std::string> set, secrets, unset, hosts, addresses, clients;
 };
 
 result<std::string> read_bot_secret(const std::string& source) {
@@ -34,10 +34,37 @@ void print_bot_settings(const admin::bots::configuration& all) {
     std::cout << name << "=" << harmless(text) << "\n";
   std::cout << "granted hosts: " << harmless(to_json_text(all.hosts)) << "\n"
             << "granted addresses: " << harmless(to_json_text(all.addresses)) << "\n";
+  for (const auto& binding : all.clients)
+    std::cout << "client " << harmless(binding) << "\n";
+}
+
+/// Replaces the identity of each NAME=WHO with its permalink. Other words stay as they are.
+result<std::vector<std::string>> resolve_bindings(std::vector<std::string> words, const common_flags& common) {
+  for (auto& word : words)
+    if (const auto end = word.find('='); end != std::string::npos) {
+      const auto who = home::find(common.home).resolve(word.substr(end + 1));
+      if (!who)
+        return tl::make_unexpected(who.error());
+      word = word.substr(0, end + 1) + who->hex();
+    }
+  return words;
+}
+
+/// A node of an earlier release would ignore the bindings, and report success.
+status check_binds_clients(const bot_config_flags& flags) {
+  return of_bots::ask(flags, admin::bots::settings).and_then([](const auto& shown) -> status {
+    if (shown.raw.contains("clients"))
+      return {};
+    return fail(ec::configuration, "this node cannot bind client names; finish the rolling upgrade first");
+  });
 }
 
 int configure_bot(const bot_config_flags& flags, const common_flags& common) {
-  admin::bots::configure_request request{.unset = flags.unset, .hosts = flags.hosts, .addresses = flags.addresses};
+  const auto clients = resolve_bindings(flags.clients, common), unset = resolve_bindings(flags.unset, common);
+  if (!clients || !unset)
+    return report((clients ? unset : clients).error(), common);
+  admin::bots::configure_request request{
+      .unset = *unset, .hosts = flags.hosts, .addresses = flags.addresses, .clients = *clients};
   for (const bool secret : {false, true})
     for (const auto& word : secret ? flags.secrets : flags.set) {
       const auto end = word.find('=');
@@ -48,10 +75,16 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
         return report({ec::configuration, "a setting must have the form NAME=VALUE and be valid UTF-8"}, common);
       (secret ? request.secrets : request.set)[word.substr(0, end)] = *said;
     }
-  if (flags.set.size() + flags.secrets.size() + flags.unset.size() + flags.hosts.size() + flags.addresses.size() == 0)
+  if (flags.set.empty() && flags.secrets.empty() && flags.unset.empty() && flags.hosts.empty() &&
+      flags.addresses.empty() && flags.clients.empty())
     return of_bots::print_answer(of_bots::ask(flags, admin::bots::settings), common, print_bot_settings);
-  return of_bots::print_answer(of_bots::ask(flags, admin::bots::configure, request), common,
-                               [](const auto&) { std::cout << "changed; it takes effect from the next turn\n"; });
+  if (const auto supported = request.clients.empty() ? status{} : check_binds_clients(flags); !supported)
+    return report(supported.error(), common);
+  return of_bots::print_answer(of_bots::ask(flags, admin::bots::configure, request), common, [&](const auto&) {
+    for (const auto& binding : request.clients)
+      std::cout << "client " << binding << "\n";
+    std::cout << "changed; it takes effect from the next turn\n";
+  });
 }
 
 } // namespace
@@ -59,7 +92,7 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
 void add_bot_config(CLI::App& bot, invocation& call) {
   auto flags = std::make_shared<bot_config_flags>();
   auto* config = of_bots::add_subcommand(
-      bot, *flags, call, "config", "Show or change a bot's settings, secrets and allowed HTTP hosts",
+      bot, *flags, call, "config", "Show or change a bot's settings, secrets, named clients and allowed HTTP hosts",
       "signet bot config rates currency=EUR --secret token=- --allow-host api.example.com",
       [=, &call] { return configure_bot(*flags, call.flags); });
   config->add_option("NAME", flags->bot, "Name of the bot")->required();
@@ -73,7 +106,10 @@ void add_bot_config(CLI::App& bot, invocation& call) {
   many("--allow-host", flags->hosts, "HOST",
        "Allow the bot to send HTTP requests to this host, given as NAME or NAME:PORT");
   many("--allow-address", flags->addresses, "IP", "Permit an allowed host to resolve to this private IP address");
-  many("--unset", flags->unset, "WHAT", "Remove this setting, secret, host or address");
+  many("--allow-client", flags->clients, "CLIENT=WHO",
+       "Let this identity, given as an alias or permalink, use what open_to_clients opens to the name CLIENT");
+  many("--unset", flags->unset, "WHAT", "Remove this setting, secret, host, address, CLIENT or CLIENT=WHO");
+  add_home(*config, call);
 }
 
 } // namespace signet::cli

@@ -6,6 +6,7 @@
 #include "tools/cli/bots/bot_commands.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/bots/bot_program.hpp"
+#include "tools/cli/bots/client_access_output.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <algorithm>
@@ -221,13 +222,16 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
            {"identity", identity},
            {"release", release},
            {"program", program.hex()},
+           {"open_to_clients", manifest->open_to_clients},
+           {"unbound_clients", find_unbound_clients(flags, *manifest)},
            {"checked", done->checked.value_or(false)},
            {"trouble", ""}});
     return exit_good;
   }
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16)
-            << "\n  identity " << identity << "\n  next:  signet send --as NAME --to " << alias
-            << " \"hello\"   signet bot tail " << flags.bot << "\n";
+            << "\n  identity " << identity << "\n";
+  print_client_access(flags, *manifest);
+  std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   return exit_good;
 }
 

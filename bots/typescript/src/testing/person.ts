@@ -1,7 +1,8 @@
 import { deepStrictEqual, fail } from 'node:assert'
-import { readContent, splitOnce, textOrBytes, writeContent, type Body } from '../bytes.js'
+import { readContent, textOrBytes, writeContent, type Body } from '../bytes.js'
 import { composeMessage, composeObject } from '../messages.js'
 import type { Mail, Outgoing } from '../protocol.js'
+import { checkAccess } from './client-access.js'
 import { CLIENT_CALL, takeCallback } from './client-requests.js'
 import { Cluster } from './cluster.js'
 import { post } from './mail.js'
@@ -43,9 +44,7 @@ export class Person {
 
   /** Sends a request to "KIND/KEY", as a gateway does. `got` and `gotObject` give the response. */
   requests(actor: string, body: Body, type = 'text', headers: Record<string, string> = {}): void {
-    const [kind] = splitOnce(actor, '/')
-    if (!this.#cluster.newestOf(this.bot).describe().open_to_clients?.includes(`${kind}/${type}`))
-      fail(`bot ${this.bot} has no kind "${kind}" that lists "${type}" in openToClients`)
+    checkAccess(this.#cluster.newestOf(this.bot).describe(), this.name, actor, type, true)
     headers = { ...headers, 'signet-received-ms': String(this.#cluster.now) }
     this.#post(this.bot, {
       kind: 'call',

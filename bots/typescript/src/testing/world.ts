@@ -5,6 +5,7 @@ import { readContent, writeContent } from '../bytes.js'
 import { CallFailed } from '../errors.js'
 import { compareKeys, decodeKey, encodeKey, splitKind, type Key } from '../keys.js'
 import { witnessTurn } from '../witness.js'
+import { checkAccess } from './client-access.js'
 import { Cluster } from './cluster.js'
 import { erasePerson } from './erasure.js'
 import { HandlerCache, copyJson } from './handler-cache.js'
@@ -92,6 +93,8 @@ export class World {
   async queryAs(asker: Person | undefined, name: string, target: ActorName | Person, text: string): Promise<string> {
     await this.settle()
     const actor = this.#find(target, asker?.bot)
+    if (asker && actor.name !== `user/${asker.id}`)
+      checkAccess(this.#cluster.newestOf(actor.bot).describe(), asker.name, actor.name, name)
     const { error, trace = '', mail } = await runQuery(this.#cluster, actor, name, writeContent(text), asker?.id)
     const reply = mail?.[0] ?? fail(`the query ${name} has failed: ${error}\n${trace}`)
     if (reply.kind === 'refusal') throw new CallFailed(readContent(reply).toString())

@@ -13,7 +13,7 @@ NAME_BYTES_MAX = 120
 RESULTS_MAX = 50
 
 bot = Bot("directory")
-book = bot.actor_kind("book")
+book = bot.actor_kind("book", open_to_clients=["name", "holder", "search"])
 
 
 def folded(name: str) -> str:
