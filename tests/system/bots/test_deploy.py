@@ -1,6 +1,7 @@
 """Bots on a cluster of three: deployed, upgraded and rolled back while people talk with them, looked into, paused, replayed."""
 import os
 import pathlib
+import subprocess
 import sys
 import unittest
 
@@ -113,6 +114,15 @@ class Deploy(unittest.TestCase):
             refused = self.cluster.signet("bot", "deploy", file, "--data", member.data, check=False)
             self.assertEqual(refused.returncode, 1 if file == "/nowhere/bot" else 73)
             self.assertIn(sentence, refused.stderr)
+
+    def test_bot_run_grants_no_network_on_a_node_with_a_configuration_file(self):
+        script = self.cluster.directory / "online.py"
+        script.write_text('import signet_bot\nsignet_bot.Bot("online", network=True).run()\n')
+        command = [os.environ["SIGNET_BINARY"], "bot", "run", script, "--data", self.cluster.members[0].data]
+        with subprocess.Popen(command, env=self.cluster.environment(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as run:
+            first_line = run.stdout.readline()
+            run.terminate()
+        self.assertIn("signet bot deploy --allow-network", first_line)
 
     def test_a_bot_in_python_runs_as_well(self):
         said = deploy(self.cluster, self.cluster.members[0], BOTS / "bot_python")

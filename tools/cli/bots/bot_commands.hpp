@@ -7,8 +7,6 @@
 
 namespace signet::cli {
 
-/// signet bot deploy --allow-network: prints what came of it, and gives the exit code. `as`: who signs; may be empty.
-int deploy_bot(const std::filesystem::path& data, const std::string& file, const std::string& as, const common_flags& common);
 /// What the bot has written since line `seen`, which moves on: the lines that begin with `of`. Errors: as ask_admin.
 status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common,
                      const std::string& of = {});

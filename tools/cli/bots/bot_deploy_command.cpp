@@ -256,14 +256,4 @@ int of_bots::rollback(bot_flags flags, const common_flags& common) {
   return exit_good;
 }
 
-int deploy_bot(const std::filesystem::path& data, const std::string& file, const std::string& as,
-               const common_flags& common) {
-  bot_flags flags;
-  flags.data = data.string();
-  flags.file = file;
-  flags.as = as;
-  flags.allow_network = flags.changed_fields = flags.is_trial = true; // developers try their own programs
-  return deploy(std::move(flags), common);
-}
-
 } // namespace signet::cli

@@ -2,11 +2,14 @@
 
 #include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/admin/admin_server.hpp"
+#include "messages/admin/settings.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
+#include "tools/cli/bots/bot_deploy_command.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/bots/bot_program.hpp"
 #include "tools/cli/client_library.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -114,6 +117,21 @@ std::optional<std::string> changed_at(const fs::path& file) {
   return missing ? std::nullopt : std::optional{std::to_string(time.time_since_epoch().count())};
 }
 
+/// A node of `signet dev` has no configuration file. Only there are the checks of `signet bot deploy` skipped.
+int deploy_trial(const run_flags& run, const fs::path& program, const common_flags& common) {
+  const auto settings = ask_node(run.data, admin::settings::show);
+  if (!settings)
+    return report(settings.error(), common);
+  of_bots::bot_flags flags;
+  flags.data = run.data;
+  flags.file = program.string();
+  flags.as = run.as;
+  flags.is_trial = true;
+  flags.allow_network = flags.changed_fields =
+    std::ranges::none_of(*settings, [](const auto& each) { return each.source.starts_with("line "); });
+  return of_bots::deploy(std::move(flags), common);
+}
+
 int run_bot(const run_flags& flags, const common_flags& common) {
   const fs::path file = flags.file, data = flags.data;
   if (!fs::exists(file))
@@ -134,7 +152,7 @@ int run_bot(const run_flags& flags, const common_flags& common) {
       const auto manifest = built ? describe_program(*built) : tl::make_unexpected(built.error());
       if (!manifest) {
         report(manifest.error(), common);
-      } else if (deploy_bot(data, built->string(), flags.as, common) == exit_good || bot.empty()) {
+      } else if (deploy_trial(flags, *built, common) == exit_good || bot.empty()) {
         bot = manifest->name;
       }
     }
