@@ -97,10 +97,32 @@ class Files(unittest.TestCase):
     def test_the_same_words_open_it_whoever_saved_them(self):
         words = "Grüße vom Pferd\n"
         self.file.write_bytes(as_saved(words)[3])
-        self.node.signet("backup", "backups", "--data", self.node.data, "--passphrase-file", self.file)
+        backup = "backup", "backups", "--data", self.node.data, "--passphrase-file", self.file
+        self.assertIn("saved as UTF-8 give the same key", self.refused(*backup))
+        self.file.write_bytes(as_saved(words)[2])
+        self.node.signet(*backup)
         for i, saved in enumerate(as_saved(words) + [unicodedata.normalize("NFD", words).replace("\n", " ").encode()]):
             self.file.write_bytes(saved)
             self.node.signet("restore", "backups", "--data", f"trial-{i}", "--new-keys", "--passphrase-file", self.file)
+
+    def test_an_endless_input_is_refused_with_the_limit(self):
+        data = "--data", self.node.data
+        for words, limit in (
+            (("backup", "new.backup", *data, "--passphrase-file", "/dev/zero"), "16384 bytes"),
+            (("bot", "config", "echo", *data, "--secret", "key=@/dev/zero"), "65536 bytes"),
+            (("gateway", "add", "--csv", "/dev/zero"), "67108864 bytes"),
+            (("gateway", "run", "--mqtts", "0", "--certificate", "/dev/zero", "--key", self.file), "16 MiB"),
+        ):
+            self.assertIn(limit, self.node.signet(*words, check=False).stderr)
+        joined = self.node.signet("node", "join", "-", "--config", "new.conf", input=" " * 70_000, check=False)
+        self.assertIn("65536 bytes", joined.stderr)
+
+    def test_a_secret_of_a_bot_that_is_not_text_is_refused(self):
+        for saved, advice in (b"\xc7\xa1\x5e\xf2", "base64"), ("a key".encode("utf-16"), "UTF-8"), (b"\n", "no secret"):
+            self.file.write_bytes(saved)
+            self.assertIn(
+                advice, self.refused("bot", "config", "echo", "--data", self.node.data, f"--secret=key=@{self.file}")
+            )
 
 
 class Running(Visited):

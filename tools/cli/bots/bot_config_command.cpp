@@ -6,6 +6,7 @@
 #include "tools/cli/client_library.hpp"
 
 #include <iostream>
+#include <unistd.h>
 
 namespace signet::cli {
 namespace {
@@ -19,14 +20,19 @@ result<std::string> read_bot_secret(const std::string& source) {
   if (source != "-" && !source.starts_with('@'))
     return fail(ec::configuration,
                 "other users can read a command line; use --secret NAME=- for standard input, or NAME=@FILE");
-  std::string typed(source == "-" ? 2 * bytes_max + 2 : 0, 0); // the node refuses what is cut here
-  typed.resize(static_cast<std::size_t>(std::cin.read(typed.data(), std::ssize(typed)).gcount()));
-  if (source == "-" && std::ferror(stdin) != 0)
-    return fail(ec::io, "cannot read the secret from standard input; nothing was changed");
-  return (source == "-" ? to_bytes(as_utf8(as_bytes(typed)).view()) : read_saved_text(source.substr(1), bytes_max))
-      .map([](const bytes& raw) {
-        return std::string{as_text(raw).substr(0, as_text(raw).find_last_not_of("\r\n") + 1)};
-      });
+  const auto name = source == "-" ? "standard input" : source.substr(1);
+  const auto saved = source == "-" ? read_to_end(STDIN_FILENO, name, bytes_max) : read_file(name, bytes_max);
+  if (!saved)
+    return tl::make_unexpected(saved.error());
+  if (!is_utf8_text(*saved))
+    return fail(ec::configuration, name +
+                                       " is not UTF-8 text, and a bot reads its secrets as text. Save text as UTF-8. "
+                                       "Encode a binary key, as with base64 -w0, and decode it in the bot");
+  const auto text = as_text(without_utf8_mark(*saved));
+  const auto secret = text.substr(0, text.find_last_not_of("\r\n") + 1);
+  if (secret.empty())
+    return fail(ec::configuration, name + " holds no secret; to remove one, use --unset NAME");
+  return std::string{secret};
 }
 
 void print_bot_settings(const admin::bots::configuration& all) {
