@@ -11,6 +11,7 @@
 #include "actors/admin/roster_route.hpp"
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
+#include "actors/listeners/client_listeners.hpp"
 #include "actors/replica/read_barrier.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/admin/backup.hpp"
@@ -20,6 +21,7 @@
 #include "messages/admin/roster.hpp"
 #include "messages/admin/watchers.hpp"
 #include "messages/security_events.hpp"
+#include "storage/views/level.hpp"
 
 #include <caf/scoped_actor.hpp>
 #include <spdlog/spdlog.h>
@@ -102,11 +104,14 @@ result<std::string> without_body(const running_node& at, const std::string&) {
   return Handler(at);
 }
 
-/// For routes that read or change replicated state, which a removed node no longer receives.
+/// For routes that read or change replicated state, which a removed node no longer receives, and which is not served
+/// below the minimum feature level.
 template <auto Handler>
-result<std::string> unless_removed(const running_node& at, const std::string& body) {
+result<std::string> if_serving(const running_node& at, const std::string& body) {
   if (query_replica(at).role == "removed")
     return tl::make_unexpected(admin::cluster::removed_node_error());
+  if (!at.listeners.joining && storage::find_level(at.store.read()) < storage::level_served_min)
+    return fail(ec::not_leader, "this node is not serving yet; signet status says what it is waiting for");
   return Handler(at, body);
 }
 
@@ -128,16 +133,16 @@ std::vector<route_row> route_table() {
       {{get, "/readyz", any_name, immediate, text_type}, without_body<check_ready>},
       {{get, "/metrics", any_name, worker, prometheus_type}, without_body<metrics_of>},
       {{post, admin::backup::path, socket_only, worker, json_type}, handle_backup},
-      {{post, admin::bots::path, socket_only, worker, json_type}, unless_removed<handle_bots>},
+      {{post, admin::bots::path, socket_only, worker, json_type}, if_serving<handle_bots>},
       {{post, admin::clock::path, socket_only, worker, json_type}, handle_clock},
       {{post, admin::cluster::path, socket_only, worker, json_type}, handle_cluster},
-      {{post, admin::files::path, socket_only, worker, json_type}, unless_removed<handle_files>},
-      {{post, admin::invocations::path, with_link, worker, json_type}, unless_removed<handle_invocations>},
+      {{post, admin::files::path, socket_only, worker, json_type}, if_serving<handle_files>},
+      {{post, admin::invocations::path, with_link, worker, json_type}, if_serving<handle_invocations>},
       {{post, admin::invocations::make_console_link.path, socket_only, worker, json_type}, handle_console_link},
-      {{post, admin::retention::path, socket_only, worker, json_type}, unless_removed<handle_retention>},
-      {{post, admin::roster::path, socket_only, worker, json_type}, unless_removed<handle_roster>},
+      {{post, admin::retention::path, socket_only, worker, json_type}, if_serving<handle_retention>},
+      {{post, admin::roster::path, socket_only, worker, json_type}, if_serving<handle_roster>},
       {{post, admin::settings::path, socket_only, worker, json_type}, handle_settings},
-      {{post, admin::watchers::path, socket_only, worker, json_type}, unless_removed<handle_watchers>},
+      {{post, admin::watchers::path, socket_only, worker, json_type}, if_serving<handle_watchers>},
 #ifdef SIGNET_TEST_HOOKS
       {{post, crash_endpoint.path, socket_only, worker, json_type}, handle_crash},
 #endif

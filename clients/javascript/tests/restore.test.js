@@ -699,22 +699,6 @@ test('a key announcement that the cluster could not store is repeated', async (t
   await has(reader, 'private')
 })
 
-test('the snapshot is saved when the feature level rises during a connection', async (t) => {
-  const { open } = await start(t)
-  const { ask } = Connection.prototype
-  const below = t.mock.method(Connection.prototype, 'ask', async function (topic, ...rest) {
-    if (topic === 'account') throw new SignetError('wrong_format', 'The level is too low', { answer: {} })
-    return ask.call(this, topic, ...rest)
-  }).mock
-  const store = memoryStore()
-  const phone = await open({ store })
-  await phone.setContact(phone.permalink, 'Me')
-  const recoveryKey = await phone.makeRecoveryKey()
-  below.restore()
-  await until(async () => (await rowsOf(store, 'account')).some(({ revision }) => revision > 0))
-  assert.equal((await open({ recoveryKey })).contacts.length, 1)
-})
-
 test('after a restore without files, a recovery works and a surviving device fills the snapshot again', async (t) => {
   const { open, errors, backUp, restore } = await start(t)
   const store = memoryStore()

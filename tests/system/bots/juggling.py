@@ -2,7 +2,7 @@
 import os
 import pathlib
 
-from cluster_bots import HERE, wait_for
+from cluster_bots import HERE
 from talking import Talking
 from visitors import batch
 
@@ -15,7 +15,6 @@ COULD_NOT = '{"sentence":"This could not be done."}'
 
 class Juggling(Talking):
     def deploy_both(self):
-        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 2)
         self.bots = {
             name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()
         }

@@ -13,7 +13,6 @@ import unittest
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
-from cluster import wait_for  # noqa: E402
 from node import Node  # noqa: E402
 from visitors import ROLES, Client, codes, envelope  # noqa: E402
 
@@ -36,7 +35,6 @@ class NewProject(unittest.TestCase):
         cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.shell(cls.work, 'cmake --install "$SIGNET_BUILD" --component sdk --prefix "$SIGNET_SDK"')
         cls.node = cls.enterClassContext(Node())
-        wait_for("the feature level", lambda: cls.node.status()["replica"]["level"] >= 3)
 
     @classmethod
     def shell(cls, directory: pathlib.Path, command: str, status: int = 0) -> str:

@@ -6,7 +6,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
+from cluster import Cluster  # noqa: E402
 from cluster_bots import BOTS  # noqa: E402
 from node import javascript  # noqa: E402
 from talking import Talking  # noqa: E402
@@ -35,7 +35,6 @@ class Room(Talking):
 
     def test_members_get_what_is_stored_once(self):
         cluster = self.enterContext(Cluster("abc"))
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in cluster.members))
         self.signet, self.node, self.lanes = cluster.signet, cluster["a"], {}
         self.bot = self.order("bot", "deploy", BOTS / "bot_room")[-1]["identity"]
         members = [self.attach(each) for each in cluster.members]

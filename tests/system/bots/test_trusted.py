@@ -36,7 +36,6 @@ class Trusted(unittest.TestCase):
 
     def test_a_module_takes_steps(self):
         with Node({"node.trusted_bots": os.environ["SIGNET_JUGGLER_MODULE"]}) as node:
-            wait_for("the feature level", lambda: node.status()["replica"]["level"] >= 4)
             wait_for_bot(node, "juggler")
             node.signet("id", "new", "zoe")
             node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["juggler"], "--node", node.url, "steps abc step-")

@@ -48,7 +48,6 @@ class BucketCase(Operating):
     def start_node(self, settings: dict[str, object] | None = None) -> None:
         self.node = self.new_node(settings).start()
         self.signet = self.node.signet
-        wait_for("feature level 3", lambda: self.node.status()["replica"]["level"] >= 3)
         self.meet()
 
     def attach(self, content: bytes, name: str = "file") -> dict[str, Any]:

@@ -31,7 +31,6 @@ class Folding(Talking):
 class ThreeNodes(Folding):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc"))
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
         self.signet, (self.node, self.other) = self.cluster.signet, self.cluster.followers()
         self.meet()
         self.order("retention", "set", "--records", "1s", "--turns", "1s")

@@ -80,7 +80,6 @@ class JavaScript(unittest.TestCase):
         (port,) = free_ports(1)
         push = {"hosts": [f"127.0.0.1:{port}"], "addresses": ["127.0.0.1"], "contact": "mailto:operator@example.org", "delay_ms": 100}
         with Cluster("abc", {"push": push}) as cluster:
-            wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 4 for each in cluster.members))
             command = [HERE.parents[2] / "clients/javascript/tests/run", "program", PUSH, directory, str(port)]
             with subprocess.Popen([*command, *(each.url for each in cluster.followers())], text=True, stdout=subprocess.PIPE) as program:
                 self.assertEqual(program.stdout.readline(), "ready\n")

@@ -36,7 +36,6 @@ def stored(node):
 class ThreeNodes(Talking):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc"))
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
         self.signet, (self.node, self.other) = self.cluster.signet, self.cluster.followers()
 
     def tearDown(self):

@@ -1,7 +1,7 @@
 """What the tests of files share."""
 import random
 
-from cluster import Cluster, wait_for
+from cluster import Cluster
 from talking import Talking  # before the client: it says where that lies
 from signet_client.client import DESKS, ROLES
 from signet_client.files import File
@@ -15,7 +15,6 @@ class Filing(Talking):
     def three_nodes(self, **storage):
         self.cluster = self.enterContext(Cluster("abc", {"storage": storage}))
         self.signet, self.node = self.cluster.signet, self.cluster.leader()
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.cluster.members))
         return self.node, *self.cluster.followers()
 
     def person(self, at=None, again=None):

@@ -51,7 +51,6 @@ class Supervision(Visited):
     def setUp(self):
         self.cluster = self.enterContext(Cluster("abc", {"storage": {"free_percent_min": 0}}))
         self.node = self.cluster.leader()
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 3 for each in self.cluster.members))
 
     def order(self, *words):
         return self.cluster.signet(*words, "--data", self.node.data).stdout

@@ -52,7 +52,6 @@ class Private(Talking):
 
     def test_nodes_hold_nothing_of_what_a_school_writes(self):
         cluster = self.enterContext(Cluster("abc"))
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in cluster.members))
         self.signet, self.node = cluster.signet, cluster["a"]
         self.order("bot", "deploy", pathlib.Path(binary()).parent / "bots/bot_room")
         mark, control = b"MarkOfTheSchool", b"WrittenInTheClear"

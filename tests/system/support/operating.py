@@ -33,7 +33,6 @@ class Operating(Talking):
         self.enterContext(self.cluster)
         self.signet, self.node, self.here = self.cluster.signet, self.cluster["a"], self.cluster.directory
         self.serving(*self.cluster.members)
-        wait_for("feature level 3", lambda: all(each.replica().get("level", 0) >= 3 for each in self.cluster.members))
         self.meet()
         return self.cluster.members
 

@@ -34,6 +34,7 @@ struct older_world : replicator_world {
     for (const auto& member : members)
       install(*this, member.address, reads);
     wait_for_leader();
+    BOOST_REQUIRE(run_until([&] { return all_at(*this, reads); }, 1'000));
   }
 };
 

@@ -74,7 +74,6 @@ export class Account {
   /** The size of the snapshot while saves are throttled, and otherwise 0. */
   #size = 0
   #reported = ''
-  #levelWaitMs = retryMs
   /** The head that the node described last. @type {Head} */
   #head = { revision: 0 }
   /** The last connection on which the file of the snapshot was available. @type {Connection | undefined} */
@@ -149,19 +148,12 @@ export class Account {
         } catch (/** @type {any} */ error) {
           if (error.code === 'wrong_format' && this.#parts.self.stored.lockKey)
             this.#report('is not available, because a node runs an earlier release')
-          if (error.code === 'wrong_format' && error.answer) this.#awaitFeatureLevel()
           if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
           await this.#parts.attachment.pause(Math.random() * retryMs * tries)
         }
       }
     })
-  }
-
-  /** This node is upgraded. The feature level rises when the last one is, and that ends no connection. */
-  #awaitFeatureLevel() {
-    this.#levelWaitMs = Math.min(2 * this.#levelWaitMs, failureRetryMs)
-    if (!this.#parts.closed) this.#timer ??= setTimeout(() => this.save(), this.#levelWaitMs)
   }
 
   /**

@@ -21,7 +21,6 @@ import conformer  # noqa: E402
 import saga  # noqa: E402
 import signet_bot  # noqa: E402
 import signet_testing  # noqa: E402
-from cluster import wait_for  # noqa: E402
 from node import Node, make_certificate  # noqa: E402
 from signet_client.client import Timeout  # noqa: E402
 from signet_client.files import FILE, File  # noqa: E402
@@ -184,7 +183,6 @@ class RealNode:
     def __init__(self, program, shop, enter):
         self.name, self.shop = "conformer", shop
         self.node = enter(self.start_node(enter))
-        wait_for("the feature level", lambda: self.node.status()["replica"]["level"] >= 4)
         self.releases, self.identities, self.people = {}, {}, {}
         for release in "p21":
             deployed = self.order("bot", "deploy", self.copy_release(program, release))
