@@ -151,9 +151,12 @@ class StaleKeys(Operating):
     def assert_idle_account_can_receive(self, gateway: Gateway, idle: Client) -> None:
         start = self.node.replica()["applied_index"] + 1
         gateway.start()
+
+        def is_announcement(entry: dict[str, object]) -> bool:
+            return entry.get("kind") == "reader_named" and idle.account.permalink in entry.values()
+
         wait_for(
-            "an announcement",
-            lambda: any((each.get("entry") or {}).get("kind") == "reader_named" for each in self.node.log(start)),
+            "an announcement", lambda: any(is_announcement(each.get("entry") or {}) for each in self.node.log(start))
         )
         self.send("alice", idle.account.permalink, "--privacy", "required", "readable")
         self.assertEqual(texts(idle.request("GET", "/v1/inbox?wait=30").json["messages"]), ["readable"])
