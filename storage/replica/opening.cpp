@@ -107,7 +107,9 @@ status replica_store::state::start(steady_ms now, wall_ms wall) {
     return tl::make_unexpected(started.error());
   core.emplace(std::move(*started));
   absorb(std::move(begun), carried);
-  take_proposals(now, wall, carried);
+  // `wall` has not been checked for a jump yet, so it must not become the time of an existing log.
+  if (!founded)
+    take_proposals(now, wall, carried);
   finish(now, carried);
   return {};
 }

@@ -17,8 +17,6 @@ inline constexpr std::string_view program_archive_magic = "signet bot directory 
 inline constexpr std::size_t program_archive_entries_max = 20'000;
 /// The file that holds the command line of the bot, with a NUL after each word.
 inline constexpr const char* program_command_file = ".command";
-/// Nodes that do not read this cluster feature level cannot start an archive.
-inline constexpr std::uint32_t level_of_program_archives = 3;
 
 struct archive_entry {
   enum class type : char { directory = 'd', file = 'f', executable = 'x', link = 'l' };

@@ -29,6 +29,7 @@ BACKGROUND = [
     "compaction",
     "reader-watch",
     "deploy-expiry",
+    "admission-policy",
     "push",
     "store-scrub",
 ]

@@ -1,6 +1,5 @@
 #include "tools/cli/bots/bot_deploy_command.hpp"
 
-#include "actors/bots/sandbox/program_archive.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
@@ -71,24 +70,6 @@ status upload(const bot_flags& flags, const digest& program, bytes_view file) {
       return tl::make_unexpected(stored.error());
   }
   return {};
-}
-
-/// Any node may come to run a bot, so all of them must be able to unpack it.
-status check_archives_supported(const bot_flags& flags) {
-  std::uint64_t level = 0;
-  for (int tries = 0; tries < 20;
-       ++tries, std::this_thread::sleep_for(100ms)) { // a new cluster raises its level in a moment
-    const auto picture = ask_status(flags.data);
-    if (!picture)
-      return tl::make_unexpected(picture.error());
-    level = picture->replica.values.level;
-    if (level >= level_of_program_archives)
-      return {};
-  }
-  return fail(ec::configuration, "cannot deploy " + flags.file + ": it needs cluster feature level " +
-                                     std::to_string(level_of_program_archives) + ", and this cluster is at level " +
-                                     std::to_string(std::max<std::uint64_t>(level, 1)) +
-                                     ". Upgrade every node first; signet cluster status shows the level of each");
 }
 
 void warn_of_missing_kinds(const bot_flags& flags, const admin::bots::applied& done) {
@@ -164,8 +145,6 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
   auto manifest = describe_program(flags.file);
   if (!manifest)
     return report(manifest.error(), common);
-  if (auto supported = is_program_archive(*file) ? check_archives_supported(flags) : status{}; !supported)
-    return report(supported.error(), common);
   const auto program = hash(label::program, *file);
   flags.bot = manifest->name;
   if (const auto runs = flags.changed_fields ? fail(ec::not_found) : load_program(flags))
