@@ -11,7 +11,7 @@
 namespace signet::client_core {
 
 /// Whether this identity announces a key, or a request for plaintext.
-enum class reads_with : std::uint8_t { signet, no_key, unknown = signet };
+enum class reads_with : std::uint8_t { signet, no_key };
 reads_with how_it_reads(const own_identity& who);
 status note_how_it_reads(const own_identity& who, reads_with how);
 

@@ -23,8 +23,6 @@ result<inbox_reader> inbox_reader::subscribe(const home& where, const own_identi
                                      earlier ? &earlier->history_ : nullptr);
   if (!history)
     return tl::make_unexpected(history.error());
-  if (how.announces_key && how_it_reads(who) != reads_with::no_key)
-    (void)note_how_it_reads(who, reads_with::signet);
   inbox_reader out{where, who, node, std::move(how), std::move(*history)};
   out.announce_key();
   return out.start_delivery().map([&] { return std::move(out); });

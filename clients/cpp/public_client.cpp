@@ -57,7 +57,7 @@ result<core::own_identity> load_or_make_identity(const core::home& where, const 
   if (auto known = where.load(name); known || known.error().code != ec::not_found)
     return known;
   return where.make_identity(name).and_then([](const core::own_identity& made) {
-    return core::note_how_it_reads(made, core::reads_with::unknown).map([&] { return made; });
+    return core::note_how_it_reads(made, core::reads_with::signet).map([&] { return made; });
   });
 }
 
