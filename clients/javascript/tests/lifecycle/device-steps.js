@@ -162,6 +162,11 @@ async function recoverPerson(world, person) {
   const { recoveryKey } = person
   const before = listed(world, person).sort((a, b) => a.joinedAt - b.joinedAt)
   const isFull = before.length + 1 === keysMax
+  // Only an invitation that states its expiry can be told from a device.
+  const unused = listed(world, person).find(
+    ({ state, invitation }) =>
+      state === 'invited' && JSON.parse(Buffer.from(invitation, 'base64url').toString()).expires
+  )
   const lost = !isFull && random.chance(0.5) ? before.filter(({ state }) => state === 'lost') : []
   const removal = lost.length > 0 ? `, and at once removes ${lost.map(({ name }) => name).join(', ')}` : ''
   const name = `${person.name}${model.devicesOf(person).length + 1}`
@@ -172,7 +177,7 @@ async function recoverPerson(world, person) {
     await interruptible(world, device, 'open', () => world.open(device, { recoveryKey: recoveryKey.text }), {
       writesMax: 30
     })
-    if (isFull) model.remove(before[0])
+    if (isFull) model.remove(unused ?? before[0])
     for (const each of lost) await removeWith(world, device, each)
   })
   world.count('recoveries')
