@@ -131,7 +131,7 @@ class ThreeNodes(Talking):
         wait_for(
             "all is gone", lambda: not any(count_marks(each.data, MARK.encode()) for each in self.cluster.members), 120
         )
-        self.assertEqual(self.node.status()["rows"]["security_events"], 0)
+        wait_for("the events are gone", lambda: self.node.status()["rows"]["security_events"] == 0)
 
 
 class OneNode(Talking):

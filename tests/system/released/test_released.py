@@ -18,6 +18,9 @@ class Released(unittest.TestCase):
     def use(self, release: Release) -> None:
         with Installation().unpack(release) as node:
             node.start()
+            if release.level == 1:  # its identities have no encryption key until they announce one
+                self.assertRaisesRegex(RuntimeError, "not_private", node.send, "alice", "bob", "new")
+                node.talk("id", "publish", "bob")
             node.send("alice", "bob", "new")
             self.assertEqual(node.inbox("bob", 3), ["waits", "from an app", "new"])
             self.assertEqual(node.inbox("bob", 4, "--from", 1), ["read", "waits", "from an app", "new"])

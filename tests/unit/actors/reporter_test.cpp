@@ -13,7 +13,7 @@ using nlohmann::json;
 json busy_node() {
   return {{"node", "a"},
           {"listening", {"mqtt://192.0.2.1:1883"}},
-          {"replica", {{"role", "leader"}, {"leader", "a"}, {"leads_surely", true}, {"term", 3}}},
+          {"replica", {{"role", "leader"}, {"leader", "a"}, {"leads_surely", true}, {"term", 3}, {"level", 4}}},
           {"sessions", {{"attached", 7}}},
           {"links", {{"peers", {{{"node", "b"}, {"state", "up"}, {"last_error", ""}}}}}},
           {"bots", {{{"name", "greeter"}, {"dead_letters", 2}, {"here", {{"phase", "working"}, {"host", "failed"}, {"last_cause", "signal 9"}}}}}},

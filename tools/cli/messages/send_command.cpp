@@ -32,6 +32,8 @@ namespace {
 /// Gives the flags of the message that names it.
 result<message_flags> upload_for(const home& where, const correspondence& between, message_flags flags, const common_flags& common) {
   const auto readers = connect_to_any(where, between.who, options_from(flags, common), common).and_then([&](const auto& node) {
+    if (flags.privacy != "off")  // the recipient may be this identity
+      try_announce_encryption_key(where, between.who, *node, print_warning);
     return readers_for(where, *node, between, flags, print_warning);
   });
   const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
