@@ -3,6 +3,7 @@
 #include "actors/requests/client_access.hpp"
 #include "recorded_settings.hpp"
 
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 namespace signet {
@@ -15,6 +16,18 @@ void add_if_distinctive(std::string_view text, auto& to) {
   text = text.substr(0, text.find_last_not_of(space) + 1);
   if (text.size() >= secret_bytes_min)
     to.emplace(text);
+}
+
+/// As JSON with and without ASCII escapes, and as Python and JavaScript show a string inside a dictionary.
+void add_escaped_forms(const std::string& secret, auto& to) {
+  for (const bool is_ascii : {false, true}) {
+    const auto quoted = nlohmann::json(secret).dump(-1, ' ', is_ascii, nlohmann::json::error_handler_t::replace);
+    auto escaped = quoted.substr(1, quoted.size() - 2);
+    add_if_distinctive(escaped, to);
+    for (auto at = escaped.find("\\\""); at != std::string::npos; at = escaped.find("\\\"", at + 1))
+      escaped.erase(at, 1);
+    add_if_distinctive(escaped, to);
+  }
 }
 
 void hide_all(const auto& secrets, std::string& text) {
@@ -46,6 +59,7 @@ void bot_settings::take(const std::vector<bot_setting>& changes, const data_key*
       const auto& secret = values[each.name] = as_text(opened->view());
       hidden_.insert(secret);
       add_if_distinctive(secret, hidden_);
+      add_escaped_forms(secret, hidden_lines_);
       std::istringstream lines{secret};
       for (std::string line; std::getline(lines, line);)
         add_if_distinctive(line, hidden_lines_);

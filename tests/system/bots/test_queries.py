@@ -125,6 +125,10 @@ class OneNode(QueryTest):
         wait_for("the log", lambda: "cell/x:   at (secret)" in self.bot_log())
         self.assertIn("cell/x: query result failed: bad: (secret)", self.bot_log())
         self.assertNotIn("long secret", self.bot_log())
+        (self.here / "token").write_text(odd := 'an "odd\\one" für us')
+        self.order("bot", "config", "inquirer", "--secret", f"token=@{self.here / 'token'}")
+        failure = json.dumps({"error": f"{odd!r} {json.dumps(odd)} {json.dumps(odd, ensure_ascii=False)}"})
+        self.assertEqual(self.inspect("cell/x", "result", failure)["failure"].count("(secret)"), 3)
 
     def test_a_handler_runs_a_query(self) -> None:
         client = self.client()
