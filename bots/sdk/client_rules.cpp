@@ -31,9 +31,13 @@ std::optional<client_refusal> check_client(const program_manifest& program, cons
                                     "\": [\"NAME\"]} for named clients, and deploy the bot again"};
   if (std::ranges::any_of(named->second, has_name))
     return std::nullopt;
-  return client_refusal{false, "this identity may not use " + subject +
-                                   ". An operator can permit it with: signet bot config " + program.name +
-                                   " --allow-client NAME=WHO"};
+  auto sentence = "this identity may not use " + subject;
+  const auto bindable =
+      std::ranges::find_if(named->second, [](const std::string& client) { return !permalink::parse(client); });
+  if (bindable != named->second.end())
+    sentence +=
+        ". An operator can permit it with: signet bot config " + program.name + " --allow-client " + *bindable + "=WHO";
+  return client_refusal{false, sentence};
 }
 
 } // namespace signet::bots

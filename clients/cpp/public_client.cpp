@@ -146,14 +146,7 @@ std::string client::query(const std::string& bot, const std::string& name, const
                           const std::string& actor) {
   const auto who = value_or_throw(state_->where.resolve(bot));
   value_or_throw(core::validate_query(name, text, actor));
-  result<core::query_reply> reply;
-  value_or_throw(state_->connection.run([&](core::client& node) {
-    reply = core::query_bot(node, who, name, text, actor);
-    // Any failure of this function closes the connection, which an unknown or forbidden query must not do.
-    const bool is_decided = reply || reply.error().code == ec::not_found || reply.error().code == ec::not_authorized;
-    return is_decided ? status{} : tl::make_unexpected(reply.error());
-  }));
-  auto said = value_or_throw(std::move(reply));
+  auto said = value_or_throw(core::query_bot(state_->connection, who, name, text, actor));
   if (said.how != core::query_reply::kind::answered)
     throw error{said.how == core::query_reply::kind::refused ? "query_refused" : "query_failed", said.text};
   return std::move(said.text);

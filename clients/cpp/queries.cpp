@@ -1,5 +1,6 @@
 #include "clients/cpp/queries.hpp"
 
+#include "clients/cpp/failover_connection.hpp"
 #include "messages/envelope/canonical.hpp"
 
 namespace signet::client_core {
@@ -29,6 +30,8 @@ result<query_reply> query_bot(client& node, const permalink& bot, const std::str
   const auto answer = node.ask_json("query", request);
   if (!answer && answer.error().code == ec::wrong_format)
     return fail(ec::wrong_format, "queries need release 0.3.0 on every node");
+  if (!answer && answer.error().code == ec::not_authorized)
+    return fail_explained(ec::not_authorized, answer.error().context);
   if (!answer)
     return tl::make_unexpected(answer.error());
   const auto& fields = answer->fields;
@@ -40,6 +43,18 @@ result<query_reply> query_bot(client& node, const permalink& bot, const std::str
   if (fields.contains("failed"))
     return query_reply{query_reply::kind::failed, "the handler of the query has failed; the bot's log says why"};
   return fail(ec::malformed, "the node's answer to a query has no reply");
+}
+
+result<query_reply> query_bot(failover_connection& nodes, const permalink& bot, const std::string& name,
+                              const std::string& text, const std::string& actor) {
+  result<query_reply> reply;
+  const auto asked = nodes.run([&](client& node) {
+    reply = query_bot(node, bot, name, text, actor);
+    // Any failure of this function closes the connection, which an unknown or forbidden query must not do.
+    const bool is_decided = reply || reply.error().code == ec::not_found || reply.error().code == ec::not_authorized;
+    return is_decided ? status{} : tl::make_unexpected(reply.error());
+  });
+  return asked.and_then([&] { return reply; });
 }
 
 } // namespace signet::client_core

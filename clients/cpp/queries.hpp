@@ -14,8 +14,14 @@ struct query_reply {
 
 /// Why a node would not accept this query; `actor` is empty for the identity's own conversation.
 status validate_query(const std::string& name, const std::string& text, const std::string& actor);
-/// Errors: not_found (the bot, the kind of actor or the query), overloaded, wrong_format (the cluster is too old).
+/// Errors: not_found (the bot, the kind of actor or an open query), not_authorized (it is open only to others),
+/// overloaded, wrong_format (the cluster is too old).
 result<query_reply> query_bot(client& node, const permalink& bot, const std::string& name, const std::string& text,
                               const std::string& actor);
+
+class failover_connection;
+/// The same at any node that can be reached.
+result<query_reply> query_bot(failover_connection& nodes, const permalink& bot, const std::string& name,
+                              const std::string& text, const std::string& actor);
 
 } // namespace signet::client_core

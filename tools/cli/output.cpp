@@ -27,7 +27,7 @@ std::string error_text(const error& what) {
   // The general sentences of these codes add nothing to a context that says what failed.
   const bool is_vague = what.code == ec::not_found || what.code == ec::already_exists || what.code == ec::unknown_identity ||
                         what.code == ec::unknown_outcome || what.code == ec::overloaded || what.code == ec::unavailable ||
-                        what.code == ec::version_conflict;
+                        what.code == ec::version_conflict || what.code == ec::not_authorized;
   auto text = is_argument || (is_vague && what.cause == error_cause::explained) ? std::string{} : harmless(describe(what.code));
   if (!what.context.empty())
     text += (text.empty() ? "" : ": ") + harmless_lines(what.context);  // a list of problems

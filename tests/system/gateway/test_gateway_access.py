@@ -75,7 +75,7 @@ class Access(MqttTest, Visited):
         query = ("query", "guarded", "--actor", "case/1", "--as", "bob", "--node", self.node.url)
         runs = [self.node.signet(*query, name, check=False) for name in FORBIDDEN_QUERIES]
         self.assertEqual([each.returncode for each in runs], [1, 1])
-        self.assertIn("--allow-client", runs[0].stderr)
+        self.assertRegex(runs[0].stderr, "^signet: this identity may not use .* --allow-client desk=WHO\n$")
         for type in FORBIDDEN_TYPES:
             self.gateway.send("guarded", request("1", type), "--type", REQUEST, "--content-type", REQUEST_MEDIA)
         replies = self.gateway.inbox(count=len(FORBIDDEN_TYPES))
@@ -158,6 +158,20 @@ class Access(MqttTest, Visited):
         for wrong in "desk", "desk=nobody", "a b=reviewer", f"{self.bob}=reviewer":
             refused = self.node.signet(*config, "--allow-client", wrong, "--data", self.node.data, check=False)
             self.assertNotEqual(refused.returncode, 0, wrong)
+
+    def test_a_rollback_does_not_reopen_what_the_current_release_restricts(self):
+        def run(*words, check=True):
+            return self.node.signet("bot", *words, "--data", self.node.data, check=check)
+
+        source = (HERE / "guarded_bot.py").read_text().replace('"guarded"', '"tightened"')
+        earlier = source.replace('"Review": ["desk"]', '"Review": ["desk", "intern"], "notes": ["*"], "Gone": ["*"]')
+        for text in earlier, source:
+            (program := self.node.directory / "tightened.py").write_text(text)
+            run("deploy", program)
+        self.assertIn("opens case/Review, case/notes to", run("rollback", "tightened", check=False).stderr)
+        self.assertIn("open to intern:  case/Review", run("rollback", "tightened", "--reopen").stdout)
+        self.assertIn("opens nothing to the name Desk", run("config", "tightened", "--allow-client", "Desk=bob").stderr)
+        self.assertIn("--allow-client desk=WHO", run("config", "tightened", "desk=bob").stderr)
 
     def test_a_deploy_names_what_is_open_and_the_names_that_need_a_binding(self):
         self.assertIn("open to every client:  query case/ping, case/text\n", self.deployed)

@@ -252,6 +252,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                                 [=, &call] { return rollback(*flags, call.flags); }));
   back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the newest earlier one that loads)")
     ->option_text("N");
+  back->add_flag("--reopen", flags->may_reopen, "Roll back even if that opens types or queries that the current release restricts");
   signed_as(back);
   auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
                                  "signet bot hand-over greeter --to bob",

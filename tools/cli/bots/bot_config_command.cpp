@@ -3,6 +3,7 @@
 #include "messages/envelope/saved_text.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
+#include "tools/cli/bots/client_access_output.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <iostream>
@@ -86,7 +87,10 @@ int configure_bot(const bot_config_flags& flags, const common_flags& common) {
     return of_bots::print_answer(of_bots::ask(flags, admin::bots::settings), common, print_bot_settings);
   if (const auto supported = request.clients.empty() ? status{} : check_binds_clients(flags); !supported)
     return report(supported.error(), common);
-  return of_bots::print_answer(of_bots::ask(flags, admin::bots::configure, request), common, [&](const auto&) {
+  const auto done = of_bots::ask(flags, admin::bots::configure, request);
+  if (done)
+    of_bots::warn_of_misplaced_names(flags, request);
+  return of_bots::print_answer(done, common, [&](const auto&) {
     for (const auto& binding : request.clients)
       std::cout << "client " << binding << "\n";
     std::cout << "changed; it takes effect from the next turn\n";

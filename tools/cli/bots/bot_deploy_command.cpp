@@ -109,6 +109,30 @@ result<std::uint64_t> find_earlier_release(const bot_flags& flags, std::uint64_t
   });
 }
 
+result<bots::program_manifest> find_manifest(const bot_flags& flags, std::uint64_t release) {
+  return ask(flags, admin::bots::releases).and_then([&](const auto& releases) -> result<bots::program_manifest> {
+    for (const auto& each : releases)
+      if (each.release == release && each.deployed.is_present)
+        return bots::read_manifest(each.deployed.manifest.text);
+    return fail(ec::not_found, "release " + std::to_string(release));
+  });
+}
+
+/// The node refuses a release that it does not have.
+status check_reopens_nothing(const bot_flags& flags, std::uint64_t current, std::uint64_t target) {
+  const auto now = find_manifest(flags, current), then = find_manifest(flags, target);
+  if (const auto& failed = now ? then : now; !failed)
+    return failed.error().code == ec::not_found ? status{} : tl::make_unexpected(failed.error());
+  std::string entries;
+  for (const auto& entry : find_reopened_entries(*now, *then))
+    entries += (entries.empty() ? "" : ", ") + harmless(entry);
+  if (entries.empty() || flags.may_reopen)
+    return {};
+  return fail_explained(ec::configuration, "release " + std::to_string(target) + " opens " + entries +
+                                               " to clients whom the current release refuses, so nothing was changed. "
+                                               "Deploy its code with the current open_to_clients, or add --reopen");
+}
+
 /// Selects `flags.release`, or else the newest earlier release that loads.
 result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, const std::optional<owner_key>& owner,
                                                     std::set<std::uint64_t>& skipped) {
@@ -124,6 +148,8 @@ result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, cons
       return fail(ec::not_found, "this is the first release of the bot; there is none before it");
     if (*target == 0)
       return fail_explained(ec::unavailable, "none of the earlier releases of " + flags.bot + " loads");
+    if (const auto safe = check_reopens_nothing(flags, shown->release, *target); !safe)
+      return tl::make_unexpected(safe.error());
     admin::bots::release_request request{.index = *target};
     request.owner = owner
                         ? sign_step(*owner, step, rollback_content(owner->cluster, flags.bot, step, log_index{*target}))
@@ -231,6 +257,8 @@ int of_bots::rollback(bot_flags flags, const common_flags& common) {
     print(result);
   } else {
     std::cout << flags.bot << " runs release " << said->release.value_or(0) << " again\n";
+    if (const auto manifest = find_manifest(flags, said->release.value_or(0)))
+      print_client_access(flags, *manifest);
   }
   return exit_good;
 }

@@ -1,5 +1,7 @@
 #include "tools/cli/bots/client_access_output.hpp"
 
+#include "signet/turn_json.hpp"
+
 #include <iostream>
 #include <map>
 #include <set>
@@ -40,6 +42,36 @@ std::vector<std::string> of_bots::find_unbound_clients(const bot_flags& flags, c
       out.push_back(name);
   }
   return out;
+}
+
+std::vector<std::string> of_bots::find_reopened_entries(const bots::program_manifest& current,
+                                                        const bots::program_manifest& earlier) {
+  const auto is_restricted = [&](const std::string& entry) {
+    return std::ranges::count(current.open_to_clients, entry) == 0 &&
+           (current.open_to_named_clients.contains(entry) || std::ranges::count(current.queries, entry) > 0);
+  };
+  std::set<std::string> opened{earlier.open_to_clients.begin(), earlier.open_to_clients.end()};
+  auto allowed = group_by_client(current);
+  for (const auto& [name, entries] : group_by_client(earlier))
+    std::ranges::set_difference(entries, allowed[name], std::inserter(opened, opened.end()));
+  std::vector<std::string> out;
+  std::ranges::copy_if(opened, std::back_inserter(out), is_restricted);
+  return out;
+}
+
+void of_bots::warn_of_misplaced_names(const bot_flags& flags, const admin::bots::configure_request& request) {
+  const auto shown = ask(flags, admin::bots::show);
+  if (!shown || !shown->deployed.is_present)
+    return;
+  const auto clients = group_by_client(bots::read_manifest(shown->deployed.manifest.text));
+  for (const auto& binding : request.clients)
+    if (const auto name = binding.substr(0, binding.find('=')); !clients.contains(name))
+      std::cerr << "signet: warning: the current release of " << flags.bot << " opens nothing to the name " << name
+                << "; compare it with open_to_clients\n";
+  for (const auto& [name, value] : request.set)
+    if (clients.contains(name))
+      std::cerr << "signet: warning: " << name
+                << " is now a setting. To bind the client of that name, use: --allow-client " << name << "=WHO\n";
 }
 
 void of_bots::print_client_access(const bot_flags& flags, const bots::program_manifest& manifest) {

@@ -50,11 +50,8 @@ int query_as_client(const query_flags& flags, const common_flags& common) {
     return report(first.error(), common);
   failover_connection connection{where, *own, node_urls(common), options, print_warning};
   connection.adopt(std::move(*first));
-  query_reply reply;
-  const auto done = connection.run([&](client& node) {
-    return query_bot(node, *bot, flags.name, flags.text, actor).map([&](query_reply got) { reply = std::move(got); });
-  });
-  return done ? print_query_reply(reply, common) : report(done.error(), common);
+  const auto reply = query_bot(connection, *bot, flags.name, flags.text, actor);
+  return reply ? print_query_reply(*reply, common) : report(reply.error(), common);
 }
 
 int query_as_operator(const query_flags& flags, const common_flags& common) {
