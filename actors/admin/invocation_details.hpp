@@ -6,7 +6,8 @@
 
 namespace signet {
 
-/// none: the actor is idle. A wait from before feature level 4 gets its state from its timer.
+/// none: the actor is idle.
+/// Stored data: a wait that began below level 4 gets its state from its timer.
 invocation_state find_invocation_state(const storage::read_txn& txn, const storage::invocation_key& key);
 /// Nothing: there is none.
 std::optional<admin::invocations::entry> describe_invocation(const storage::read_txn& txn,

@@ -89,6 +89,7 @@ result<admin::retention::change> propose_retention_change(const running_node& at
 /// The places where this node still holds deleted content.
 std::vector<admin::advice> leftovers(const running_node& at, const storage::read_txn& txn) {
   std::vector<admin::advice> out;
+  // Stored data: a store of 0.1.0 that has not been compacted.
   if (!txn.has_row_keys())
     out.push_back({.what = "an older release created the store of " + at.settings.name +
                            ": deleted contents can still be read in its free pages",

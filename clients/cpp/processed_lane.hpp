@@ -11,7 +11,7 @@ namespace signet::client_core {
 
 struct processed_lane {
   using mark = std::pair<std::uint64_t, wall_ms>; ///< the number of a message, and the time that its author gave it
-  /// Older releases kept no times. The time of the next new message takes the place of this one.
+  /// Stored data: homes up to 0.2.0 have no times. The time of the next new message replaces this one.
   static constexpr wall_ms time_unknown{UINT64_MAX};
 
   bool contains(const mark& place, const link& message) const;

@@ -23,8 +23,9 @@ public:
   session_queue(account_context& context, std::uint64_t token, bool is_stored, gauge_share& account_bytes)
       : context_{context}, account_bytes_{account_bytes}, token_{token}, is_stored_{is_stored} {}
 
-  /// For a stored session. Its last packet id may be damaged or, from release 0.3.0, absent, and late answers must not
-  /// match new deliveries even then.
+  /// For a stored session. Its last packet id may be damaged or absent, and late answers must not match new deliveries
+  /// even then.
+  /// Stored data: sessions of 0.3.0 have no last packet id.
   void begin_loading() {
     last_id_ = saved_id_ = static_cast<mqtt::packet_id>(0x4000 + context_.random_number() % 0x8000);
   }

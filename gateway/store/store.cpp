@@ -9,7 +9,7 @@
 namespace signet::gateway {
 namespace {
 
-/// Format 2 has more tables than format 1, and reads its rows unchanged.
+/// Stored data: a store of 0.3.0 has format 1. Format 2 has more tables, and reads its rows unchanged.
 status check_format(storage::environment& of, const storage::environment_options& options) {
   constexpr std::string_view version_key = "version", version = "2";
   const std::string found{as_text(find_row(of.read(), table::format, as_bytes(version_key)).value_or(as_bytes("1")))};

@@ -29,7 +29,8 @@ void append(bytes& to, const trace_context& context);
 /// Removes it from the front of `raw`. Nothing: that is too short.
 std::optional<trace_context> take_trace_context(bytes_view& raw);
 
-/// The numbers are stored. `unknown` is a wait that has begun before feature level 4.
+/// The numbers are stored.
+/// Stored data: `unknown` is a wait that began below level 4.
 enum class invocation_state : std::uint8_t { none, running, calling, sleeping, waiting, retrying, dead, unknown };
 std::string_view name(invocation_state state);
 

@@ -12,7 +12,8 @@ bytes_view view_of_text(capnp::Text::Reader text) {
   return {reinterpret_cast<const std::uint8_t*>(text.begin()), text.size()};
 }
 
-/// Zero unless an id stands there. It refuses nothing: the first release takes a message whatever stands in these fields.
+/// Zero unless the field holds an id.
+/// Stored data: 0.1.0 accepted a message whatever these fields held, so nothing is refused.
 template <class Id>
 Id later_id(schema::Object::Reader object, unsigned pointer) {
   const auto pointers = capnp::AnyStruct::Reader{object}.getPointerSection();

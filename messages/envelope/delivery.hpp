@@ -22,7 +22,7 @@ public:
   /// call to call. A message of the same entry as the one before, at a higher leaf, joins its bundle. `batch` must
   /// live, and not move, until finish().
   [[nodiscard]] bool add(inbox_position position, log_index index, const stored_batch& batch, std::uint32_t leaf);
-  /// Within a reference, since clients of the first release refuse what is not addressed to them. If it is too large, that alone.
+  /// A message to many is delivered within a reference. If it is too large, that alone.
   [[nodiscard]] bool add_to_many(inbox_position position, log_index index, const stored_batch& batch, std::uint32_t leaf);
   /// Stands for a message that is gone, or would not fit even alone: see fits_alone().
   [[nodiscard]] bool add_reference(inbox_position position, log_index index, const signet::link& link,

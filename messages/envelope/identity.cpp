@@ -20,7 +20,7 @@ struct parsed_body {
 
 constexpr std::size_t recovery_bytes = 32 + 48;
 
-/// Never refuses: the first release takes a version whatever stands in these fields, and both must judge it alike.
+/// Stored data: 0.1.0 accepted a version whatever these fields held, so nothing is refused.
 std::optional<equal_devices> read_equals(schema::IdentityBody::Reader body) {
   if (!body.getEquals())
     return std::nullopt;

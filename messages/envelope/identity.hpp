@@ -100,7 +100,7 @@ private:
 /// keys; with one, only the key it commits to: an update key of `previous`, or one kept secret until now, of `next`.
 status check_succession(const identity_version& previous, const identity_version& next);
 
-/// What holds besides for equal devices. `malformed`, `bad_signature`. The first release knows nothing of it.
+/// What holds besides for equal devices. `malformed`, `bad_signature`.
 status check_equals(const identity_version* previous, const identity_version& next);
 
 /// A whole chain, oldest first, as a node answers a lookup: every version stands alone, follows the one before, and

@@ -34,6 +34,7 @@ public:
   /// From level 2 on, contents are left out: a node may never have had them.
   void clear(std::uint32_t level) {
     writes_.clear();
+    // Stored data: logs at level 1.
     with_contents_ = level == level_first;
   }
   bytes_view writes() const { return writes_; }
@@ -164,6 +165,7 @@ void apply_member_ordered(applying& at, const member_ordered& what, entry_result
 }
 void apply_level_raised(applying& at, const level_content& what, entry_result& out) {
   out.code = raise_level(at.txn, what.level);
+  // Stored data: logs below level 4, which these migrations convert.
   if (at.level == level_first && what.level > level_first) { // operators get one round's time to set their rules
     pruning_row first;
     first.began = at.now;
@@ -268,12 +270,14 @@ entry_result applier::apply(write_txn& txn, log_index index, bytes_view entry, c
       apply_content(at, out);
       tell_bots(at);
       keep_acceptance(txn, index, *content, out.outcomes);
+      // Stored data: logs at level 1.
       if (at.level > level_first)
         keep_only_what_counts(at, out);
       delete_row_secrets(at);
     }
     drop_nonces(at);
   }
+  // Stored data: logs at level 1.
   // At level 1 the state hash covered contents. A replay without them has no hash until raising the level resets it.
   const auto& left = at.entry.left;
   const bool rises = at.level == level_first && out.kind == entry_kind::level_raised && out.code == ec::ok;

@@ -60,9 +60,10 @@ struct backup_manifest {
   std::string lock;             ///< of the key of the parts; empty: they are in the clear
   std::vector<backup_part> parts;
   std::optional<backup_scope> stated_scope{};
-  digest lineage{};             ///< changed by every restore (bucket_claim.hpp); zero before release 0.4.0
+  // Stored data: manifests up to 0.3.0 lack the following fields, which then have their defaults.
+  digest lineage{};             ///< changed by every restore (bucket_claim.hpp)
   wall_ms restored{};           ///< the time of the newest restore in its log, or 0
-  retention_ttls retention{};   ///< the rules at `applied`; the defaults before release 0.4.0
+  retention_ttls retention{};   ///< the rules at `applied`
   bool operator==(const backup_manifest&) const = default;
 
   std::uint64_t size_bytes(backup_part_kind kind) const;

@@ -20,7 +20,8 @@ struct backup_scope {
 };
 inline constexpr backup_scope whole_scope{true, true, true};
 
-/// The field "scope" of a manifest. Releases up to 0.3.0 did not write it.
+/// The field "scope" of a manifest.
+/// Stored data: manifests up to 0.3.0 lack it.
 std::optional<backup_scope> scope_in(const nlohmann::ordered_json& manifest);
 
 /// Decides which expired backups can be deleted. Show it all backups, newest first.

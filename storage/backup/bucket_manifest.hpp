@@ -75,7 +75,7 @@ public:
   const bucket_header& header() const { return header_; }
   /// configuration: it has another key. corrupt: it was modified or renamed. wrong_format.
   result<bucket_contents> decrypt(const operator_key& with) const;
-  /// A manifest of 0.3.0 does not state it. If `with` cannot decrypt such a one, the result is `otherwise`.
+  /// Stored data: a manifest of 0.3.0 does not state it. If `with` cannot decrypt that, the result is `otherwise`.
   backup_scope scope(const operator_key& with, const backup_scope& otherwise) const;
 
 private:

@@ -32,7 +32,8 @@ public:
   /// Unless it was announced behind `applied`: a store that catches up does not know it yet. Whether it is gone.
   static bool shred(const std::filesystem::path& file, log_index applied);
   /// Without keys/files.seed, the seed is derived from keys/node.seed, so that a copy of the keys from before the first
-  /// file opens all files. It is saved with the first file that is written, because older releases need it there.
+  /// file opens all files. It is saved with the first file that is written.
+  /// Stored data: a node that stored its first file with 0.2.0 has an independent seed there.
   result<digest> key_of(const digest& salt, bool to_write);
 
 private:

@@ -63,7 +63,8 @@ struct environment_options {
   unsigned readers_max = 126;
   bool read_only = false;                 ///< for signet log and verify; the file is not created
   std::shared_ptr<const data_key> encrypted_by = nullptr;  ///< null: rows stand in the clear
-  bool with_row_keys = true;              ///< of a file that is created; false: as release 0.1.0 made them
+  /// Stored data: false for the copy of a store of 0.1.0.
+  bool with_row_keys = true;              ///< of a file that is created
   /// For a store that has no replica to be rebuilt from. A row that fails its check is then reported here, from any thread, and
   /// its value is handed out as `damaged_value`. Null: such a row throws storage_failure.
   std::function<void(table_ref where, bytes_view key)> on_damaged_row = nullptr;

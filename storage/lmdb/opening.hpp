@@ -64,7 +64,7 @@ struct env_closer {
 using env_ptr = std::unique_ptr<MDB_env, env_closer>;
 
 using handles = std::array<MDB_dbi, 256>;
-/// In place of a handle: a file that is older than this table, and only read. It is empty.
+/// Stored data: the handle of a table that a read-only store of an earlier release lacks. The table reads as empty.
 inline constexpr MDB_dbi absent = UINT_MAX;
 
 std::string system_error(const char* doing, const fs::path& path, int number = errno);

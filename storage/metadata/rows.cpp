@@ -74,6 +74,7 @@ bool holds_all_that_is_committed(const read_txn& txn) {
 }
 
 void put_format(write_txn& txn) {
+  // Stored data: at level 1, only a store of 0.1.0 without row keys has format 2.
   const auto format = std::max(find_level(txn) + 1, txn.has_row_keys() ? 3U : 2U);
   bytes raw;
   format_row{format, format}.encode(raw);

@@ -51,7 +51,7 @@ result<bool> replica_store::founded(const std::filesystem::path& directory, std:
     return false;
   if (auto whole = check_length_at_rest(directory); !whole)
     return tl::make_unexpected(whole.error());
-  // Only this table: a store of an older program lacks others, and still is one.
+  // Stored data: a store of an earlier release lacks some tables, so only this one is opened.
   const std::array<table_ref, 1> only{table::meta::ref};
   auto env = environment::open({.directory = directory, .read_only = true, .encrypted_by = std::move(encrypted_by)}, only);
   if (!env)

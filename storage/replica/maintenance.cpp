@@ -64,6 +64,7 @@ bool replica_store::state::compact_on() {
     if (measured().disk_free_bytes < std::max(left_free_bytes, options.reserve_bytes / 4))
       stop(ec::disk_full, "the disk has no free space for a second copy of the store");
     auto how = environment_options_of(options);
+    // Stored data: a store of 0.1.0 keeps format 2, which has no row keys, until its feature level rises.
     how.with_row_keys = level > level_first;
     whole = (rewriting ? *rewriting : rewriting.emplace(*env, how)).step(8 * options.maintenance_bytes);
     compacted = {true, rewriting->rows_done(), rewriting->rows()};

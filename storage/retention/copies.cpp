@@ -148,6 +148,7 @@ std::set<link> find_posts(const read_txn& txn, log_index original, const permali
 
 void apply_copies_found(applying& at, const found_copies& what, entry_result& out) {
   const auto searched = read_copies_searched(at.txn);
+  // Stored data: logs below level 3.
   if (at.level < level_of_copies || what.searched_up_to >= at.index)
     return;
   const auto passed_by_rule = read_retention(at.txn).read;

@@ -96,6 +96,7 @@ std::optional<found_copies> copy_search::step(const read_txn& txn) {
   const auto end = read_applied(txn).index, logged = read_copies_searched(txn);
   is_at_end_ = true;
   searched_ = std::max(searched_, logged);
+  // Stored data: a log below level 3 cannot record what is found, so the search waits for the level.
   if (find_level(txn) < level_of_copies || searched_ >= end)
     return std::nullopt;
   const auto bots = bots_to_search(txn, searched_);

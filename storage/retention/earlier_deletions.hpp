@@ -1,4 +1,4 @@
-// Before feature level 3, a deleted message counted for the inbox quota until its reader passed it.
+// Stored data: below level 3, a deleted message counted for the inbox quota until its reader passed it.
 #pragma once
 
 #include "storage/views/applying.hpp"

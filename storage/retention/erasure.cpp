@@ -110,6 +110,7 @@ void erase_person(applying& at, const permalink& who) {
   put<table::erased>(at.txn, {who}, {at.index});
   erase_sessions(at, who);
   at.moved.clear(); // no bot is told of him any more
+  // Stored data: logs below level 3.
   if (at.level >= level_of_mentions)
     queue_purge(at, who);
   for (const auto& each : read_bots(at.txn)) { // a removed bot keeps its row
@@ -268,6 +269,7 @@ void apply_retention_command(applying& at, const retention_command& what, entry_
 }
 
 void apply_erasures_restored(applying& at, const std::vector<erasure>& what, entry_result& out) {
+  // Stored data: logs below level 3.
   if (at.level < level_of_copies)
     return;
   auto standing = read_retention(at.txn);
@@ -302,6 +304,7 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
     for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
       if (has_tombstone(at.txn, batch->link(leaf)))
         work.parts_of(at.index).leaves.insert(leaf);
+  // Stored data: logs below level 3.
   if (at.level >= level_of_mentions)
     add_mentions(at, out);
   // Of a person's batch, all that is from or to the erased was refused.

@@ -178,7 +178,7 @@ void purge_mentioned(redaction_plan& work, purge& progress) {
   auto& txn = work.at.txn;
   if (progress.done >= progress.wanted)
     return;
-  // This pass also completes the erasures from before level 3, which are not queued.
+  // Stored data: records from below level 3 are not listed, and their erasures are not queued. This pass does both.
   const auto unlisted = read_named<table::state, index_row>(txn, unlisted_name).index;
   for (progress.at = unlisted; value(progress.at) != 0 && work.may_go_on();
        progress.at = previous_kept(txn, progress.at))

@@ -96,6 +96,7 @@ need prune_when_redacted(redaction_plan& work, const retention_row& standing, co
 
 /// The list of erasures is read from the log, and a restore needs it for as long as there may be an older backup.
 need prune_after_backups(redaction_plan& work, const retention_row& standing, const past_record& record) {
+  // Stored data: logs below level 3.
   return work.at.level < level_of_copies || is_over(record.entry.time, standing.rules.backups, work.at.now)
              ? need::none
              : need::for_now;

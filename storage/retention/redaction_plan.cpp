@@ -162,6 +162,7 @@ void redaction_plan::finish() {
     const aligned_bytes whole{record.payload};
     const auto by = SIGNET_BUG("REMAINS_DIFFER") ? log_index{at.txn.count(table::log::ref)} : at.index;
     const auto redacted = redact_entry(whole.view(), record_hash(index, record), by, parts);
+    // Stored data: logs below level 3.
     if (at.level >= level_of_copies)
       release_quota(at.txn, index, whole.view(), parts.leaves);
     drop_attachments(at, index, parts.leaves);

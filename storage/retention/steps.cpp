@@ -182,7 +182,7 @@ public:
   void purge_people() {
     if (work_.at.level >= level_of_mentions)
       return purge_mentioned(work_, standing_.people);
-    // Release 0.2.0 reads the whole log, and every node must take the same steps.
+    // Stored data: logs below level 3, whose steps read the whole log.
     for (auto& people = standing_.people; work_.may_go_on() && people.done < people.wanted;) {
       if (people.end == people.done)
         people.at = people.end = people.wanted;
@@ -278,7 +278,7 @@ private:
         (read_conversation(txn_, bot, turn.user).attempts > 0 ||
          work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; })))
       return true;
-    // Of a memory from level 1 nobody knows the turn.
+    // Stored data: a state that was written at level 1 does not name its turn.
     if (turn.state && get<table::bot_states>(txn_, {bot, turn.user}) &&
         get<table::memory_sources>(txn_, {bot, turn.user}).value_or(index_row{index}).index == index)
       return true;

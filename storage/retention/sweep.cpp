@@ -96,6 +96,7 @@ private:
     work_.spend(3 + (batch ? 8 * prune_runs(txn_, record.index, *batch, accepted, audiences_of(record.entry)) : 0));
     erase<table::partly_accepted>(txn_, {record.index});
     forget_copies_in(txn_, record.index);
+    // Stored data: logs below level 3.
     if (work_.at.level >= level_of_mentions)
       forget_mentions(txn_, record);
     if (pruned_.empty() || next(pruned_.back().second) != record.index)

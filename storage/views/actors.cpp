@@ -18,6 +18,7 @@ void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, cons
   const auto to = id_of_actor(mail.actor);
   const mail_place place{item.place.index, item.place.item, mail.head.answers()};
   // A cancellation travels as an answer, and may be the first mail of its actor.
+  // Stored data: logs below level 3.
   if ((!place.answers || mail.actor != actor_of_user(to)) && !get<table::actors>(txn, {mail.bot, to}) &&
       (!place.answers || find_level(txn) >= level_of_journals))
     put<table::actors>(txn, {mail.bot, to}, {as_bytes(mail.actor)});

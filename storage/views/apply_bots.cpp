@@ -76,6 +76,7 @@ void apply_bot_started(applying& at, const started_content& what, entry_result& 
 
 void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& out) {
   out.identity = what.bot;
+  // Stored data: logs below level 4, which refuse the orders of later levels.
   if (at.level == level_first && what.what == bot_order_given::kind::configure)
     return;
   if (at.level < level_of_journals && what.what >= bot_order_given::kind::move)
@@ -93,6 +94,7 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
   out.code = !bot                                                   ? ec::not_found
              : bot->epoch != what.epoch && !SIGNET_BUG("BOT_EPOCH") ? ec::taken_over
                                                                     : ec::malformed;
+  // Stored data: logs below level 4, which refuse the turns of later levels.
   if (out.code != ec::malformed || (at.level == level_first && std::ranges::any_of(what.turns, &bot_turn::has_more)))
     return;
   if (at.level < level_of_journals &&
@@ -143,6 +145,7 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
   }
   write_turns(at.txn, at.index, at.now, what.bot, *bot, what.turns);
   for (const auto& turn : what.turns)
+    // Stored data: logs at level 1.
     if (turn.state && at.level > level_first)
       put<table::memory_sources>(at.txn, {what.bot, turn.user}, {at.index});
   if (batch)

@@ -12,6 +12,7 @@ namespace signet::storage {
 namespace {
 
 std::vector<public_key> keys_standing(const applying& at, const identity_version& in) {
+  // Stored data: logs at level 1.
   const bool are_equal = at.level > level_first && in.equals();
   auto out = are_equal ? in.devices() : std::vector<public_key>{};
   for (const auto& key : in.keys())
@@ -60,6 +61,7 @@ std::optional<publication> judge_publication(applying& at, bytes_view published,
     return publication{std::move(*version), {}, {}, true};
   }
 
+  // Stored data: logs at level 1.
   const bool knows_equals = at.level > level_first;
   if (knows_equals && version->is_first() && !check_equals(nullptr, *version)) {
     out.code = ec::malformed;
@@ -134,6 +136,7 @@ void write_publication(applying& at, const publication& what, entry_result& out)
   put<table::identities>(at.txn, {who}, {version.version(), version.link(), at.index, version.commitment()});
   out.standing = version.link();
   out.published = at.index;
+  // Stored data: logs at level 1, which have no key announcements to change.
   if (version.is_first())
     at.note(security_kind::identity_created, who.view());
   else if (at.level > level_first)

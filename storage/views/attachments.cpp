@@ -36,6 +36,7 @@ std::uint32_t highest_carried(const read_txn& txn, const digest& object) {
 bool follows_deleted_head(const read_txn& txn, const message_header& message, const object_row& head) {
   const digest object{message.version.object.raw};
   const auto highest = highest_carried(txn, object);
+  // Stored data: logs below level 3.
   if (highest == 0 || highest >= head.version || message.version.number != highest + 1 ||
       find_level(txn) < level_of_journals)
     return false;

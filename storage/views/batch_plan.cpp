@@ -53,6 +53,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     barred = outcome_code::revoked_key;
   if (signer)
     out.identity = signer->identity;
+  // Stored data: logs at level 1.
   counts_ = signer && at.level > level_first;
   const auto many = audiences_of(at.entry);
   std::optional<proven_links> proven;
@@ -103,6 +104,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     verdict =
         plan.judge.judge({n, message.header.previous, message.link}, at.index, why_not, [&](lane_number earlier_n) {
           const auto stands = find_standing(at, batch, plan, earlier_n);
+          // Stored data: logs below level 3.
           if (!stands.pruned || at.level < level_of_copies || SIGNET_BUG("PRUNED_UNPROVEN"))
             return stands;
           if (!proven)
@@ -120,6 +122,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
       const auto file_bytes = counts_ ? attachments_.take(at.txn, leaf, message.header) : 0;
       plan.size_bytes = static_cast<std::uint32_t>(
           std::min<std::uint64_t>(file_bytes + plan.size_bytes + batch.size_of(leaf), UINT32_MAX));
+      // Stored data: logs at level 1.
       if (value(message.header.expires) != 0 && at.level > level_first)
         ends_.insert(message.header.expires);
       if (may)
@@ -163,6 +166,7 @@ void batch_plan::write_messages(applying& at, const stored_batch& batch, std::si
       continue;
     if (SIGNET_BUG("DEDUP_FORGET") && fresh_start_)
       continue;
+    // Stored data: logs at level 1, whose runs of lanes and inboxes are not merged.
     add_run(at.txn, {batch.signer(), plan.recipient}, {at.index, plan.first, plan.judge.tail_link(), plan.leaves},
             at.level > level_first);
     sent.messages += plan.leaves.size();

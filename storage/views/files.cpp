@@ -29,6 +29,7 @@ ec validate_file_change(const read_txn& txn, wall_ms now, const file_change& wha
   if (what.what == file_change::kind::dropped)
     return !row || (value(row->until) != 0 && (row->until <= now || is_erased(txn, owner))) ? ec::ok
                                                                                             : ec::already_exists;
+  // Stored data: logs below level 3.
   if (what.what == file_change::kind::lost && find_level(txn) < level_of_copies)
     return ec::malformed;
   if (what.what == file_change::kind::stored && row && !row->stored && read_file_bucket(txn).is_in_use)

@@ -88,6 +88,7 @@ invocation_status status_of_dead_letter(const bot_turn& turn) {
   return {.turn = phase_after(turn, invocation_state::dead)};
 }
 
+// Stored data: work that is open in a log below level 4.
 void list_earlier_invocations(write_txn& txn, wall_ms now) {
   using enum invocation_state;
   std::vector<std::pair<invocation_key, invocation_status>> found;

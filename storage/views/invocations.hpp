@@ -16,7 +16,8 @@ struct open_work {
   std::optional<begun_row> begun{};
 };
 open_work read_open_work(const read_txn& txn, const permalink& bot, const permalink& user);
-/// Nothing: the letter is from before feature level 3, or `letter` is 0.
+/// Nothing if `letter` is 0.
+/// Stored data: a dead letter from below level 3 has no invocation either.
 std::optional<invocation_row> find_invocation_of_letter(const read_txn& txn, const permalink& bot,
                                                         const permalink& user, std::uint64_t letter);
 

@@ -9,6 +9,7 @@ namespace signet::storage {
 
 std::uint32_t find_level(const read_txn& txn) {
   const auto row = get<table::state>(txn, {"level"});
+  // Stored data: a log of 0.1.0 has no level. Nor has a new log before its first entries.
   return row && row->raw.size() == 4 ? read_u32(row->raw.data()) : level_first;
 }
 

@@ -9,22 +9,22 @@
 // gets nothing that it could apply, and is named.
 //
 //   level   since                          adds
-//   1       the first release (df0bb4f)
-//   2       c218285                        levels; vitals between members; clock_set; member_ordered; roster_changed
+//   1       0.1.0
+//   2       0.2.0                          levels; vitals between members; clock_set; member_ordered; roster_changed
 //                                          and quotas; node_vouched;
 //                                          retention and redaction; pruned runs; a state hash without contents; a
 //                                          snapshot that advances;
 //                                          mail, rows and dead-letter handlers in turns; settings of bots; key
 //                                          announcements; equal devices; files; objects
-//   3       e7dc4c7                        deletion reaches copies and quotas; restored erasures; lost files; a pruned
+//   3       0.3.0                          deletion reaches copies and quotas; restored erasures; lost files; a pruned
 //                                          number is no proof of a duplicate;
 //                                          journals and pinned releases of invocations; removal of bots; objects stay
 //                                          writable after erasure; account snapshots; an index of records by person;
 //                                          files in a bucket
-//   4       466ba07                        checkpoints of turns; cancellation of a failing turn; authorized gateways;
+//   4       0.4.0                          checkpoints of turns; cancellation of a failing turn; authorized gateways;
 //                                          spans in turns; the states of invocations, and killing one;
 //                                          push subscriptions
-//   5       the release after 466ba07      see docs/reference/compatibility.md
+//   5       the release after 0.4.0        see docs/reference/compatibility.md
 //
 // No node serves clients below level_served_min, and none links to a node that reads less. A leader therefore raises an
 // older log to that level with its first entry, without waiting for absent members (storage/replica/first_entries.cpp).
@@ -37,7 +37,7 @@
 
 namespace signet::storage {
 
-/// The level from which apply follows the rules that the table above lists for level 3.
+/// Stored data: logs below level 4. From these levels on, apply follows the rules that the table above lists for them.
 inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3, level_of_mentions = 3;
 inline constexpr std::uint32_t level_of_checkpoints = 4, level_of_spans = 4;
 /// Lower levels are only replayed.

@@ -136,7 +136,7 @@ status replace_account_password(const account_command_flags& flags, const common
   });
 }
 
-/// Rows that release 0.3.0 has left have no name, so their id stands for it.
+/// Stored data: rows of 0.3.0 have no name, so their id stands for it.
 std::set<gateway::account_id> find_stored_ids(const gateway_home& files, const std::string& name) {
   std::set<gateway::account_id> out;
   const auto store = gateway::open_store_to_read(files.store());
