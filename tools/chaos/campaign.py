@@ -74,7 +74,6 @@ class Campaign:
 
     def set_lives(self, span, records=None):
         node = self.cluster.leader(30)
-        clients.wait_for("the feature level", lambda: node.replica().get("level", 0) >= 2, 30)
         node.signet("retention", "set", "--read", span, "--turns", span, "--data", node.data)
         if records:
             self.recorder = LogRecorder(self.cluster)

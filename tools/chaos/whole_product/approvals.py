@@ -12,9 +12,6 @@ from .model import Finding
 class Approvals:
     def __init__(self, env: Environment, client: HttpClient) -> None:
         self.env, self.client, self.numbers = env, client, itertools.count(1)
-        self.deploy()
-
-    def deploy(self) -> None:
         self.bot = self.env.command("bot", "deploy", PROGRAM)["identity"]
         account = self.client.account
         base = f"http://127.0.0.1:{account.http_port}/callbacks/{account.name}/{self.bot}"

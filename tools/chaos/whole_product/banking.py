@@ -18,8 +18,6 @@ class Bank:
             set
         )  # transfer -> its call paths, with their idempotency keys
         self.paid_at: dict[int, float] = {}
-        self.is_of_older_release = False
-        self.began_on_older_release = env.newer is not None
         self.service = start_service(env, self.take_fee)
         self.deploy(1)
 
@@ -37,7 +35,6 @@ class Bank:
         program = self.env.cluster.directory / "bank.py"
         program.write_text(source.replace("SETTINGS", json.dumps([sequence, is_broken, self.service.server_address])))
         self.env.bots["bank"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
-        self.is_of_older_release = self.env.newer is not None
 
     def request_transfer(
         self, sender: Person, source: int, target: int, amount: int, within_ms: int = 3_600_000

@@ -23,7 +23,7 @@ SETTINGS = {"storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "heal_
 
 
 class Environment:
-    def __init__(self, seed: int, nodes: int, newer: str | None, has_bucket: bool) -> None:
+    def __init__(self, seed: int, nodes: int, newer: str | None, uses_bucket: bool) -> None:
         """`newer`: the program to upgrade to; until then SIGNET_BINARY is an older release."""
         self.rng = random.Random(seed)
         self.newer = newer
@@ -32,8 +32,8 @@ class Environment:
         self.state: dict[str, typing.Any] = {}  # of workloads and operations, by their names
         self.counts: collections.Counter[str] = collections.Counter()  # for the report of the seed
         self.cleanup = contextlib.ExitStack()
-        self.has_bucket = has_bucket
-        if has_bucket:
+        self.uses_bucket = uses_bucket
+        if uses_bucket:
             self.bucket = Bucket(random.Random(f"bucket {seed}"), self.findings)
             self.cleanup.enter_context(self.bucket.server)
         self.cluster = Cluster(
@@ -218,11 +218,6 @@ class Environment:
         self.command("retention", "set", "--yes", *(word for name, ttl in ttls.items() for word in (f"--{name}", ttl)))
 
     # --- the bucket
-
-    @property
-    def uses_bucket(self) -> bool:
-        """The older release cannot, so a seed that starts with it moves its files after the upgrade."""
-        return self.has_bucket and not self.newer
 
     @staticmethod
     def file_status(node: Node) -> Json:

@@ -100,8 +100,7 @@ class Gateway(Server):
         return self.add_accounts(name, "--privacy", privacy, *options)[0]
 
     def add_fleet(self) -> list[Account]:
-        if not self.env.newer:
-            self.env.command("member", "add-gateway", self.run_offline("key"))
+        self.env.command("member", "add-gateway", self.run_offline("key"))
         file = self.env.cluster.directory / "fleet.csv"
         file.write_text("name\n" + "".join(f"fleet{number}\n" for number in range(FLEET_SIZE)))
         return self.add_accounts("--csv", file)

@@ -145,7 +145,7 @@ class Model:
                 if message.delivered >= set(message.readers) and not message.rolled_back and not message.unread_again:
                     self.delete(message, "retention")
 
-    def restore(self, backup_began: float, knows_erasures: bool) -> None:
+    def restore(self, backup_began: float) -> None:
         """The cluster is back at a backup. Rules and read positions are rolled back with it; expiry is not."""
         for message in self.all():
             message.rolled_back |= message.acknowledged > backup_began
@@ -153,13 +153,7 @@ class Model:
             message.unread_again |= {reader for reader, at in message.read_at.items() if at > backup_began}
             for reader, reason in list(message.deleted.items()):
                 # An author may send a rolled-back message again, and then it is a new message in the emptied inbox.
-                is_undone = (
-                    reason == "retention"
-                    or reason == "emptying"
-                    and message.rolled_back
-                    or reason != "expiry"
-                    and not knows_erasures
-                )
+                is_undone = reason == "retention" or reason == "emptying" and message.rolled_back
                 if is_undone:
                     del message.deleted[reader]
                     message.optional.add(reader)

@@ -137,8 +137,8 @@ class PrivateGroup:
     def step(self, rng: random.Random) -> bool:
         with self.lock:
             if self.may_change and not self.changing and rng.random() < 0.4:
-                # Below feature level 3 there is no account snapshot, and a restore may lose a device that nobody has seen.
-                may_recover = not self.env.newer and self.env.operation != "restore"
+                # A restore may lose a device that nobody has seen.
+                may_recover = self.env.operation != "restore"
                 self.lose_device() if may_recover and rng.random() < 0.25 else self.move_visitor(rng)
             is_acknowledged = self.post(rng.choice([each for each in self.members() if each is not self.changing]))
             self.advance()
@@ -297,7 +297,7 @@ class PrivateGroup:
             self.env.people.pop(self.visitor.name).close()
             self.visitor, self.is_visitor_erased = self.new_visitor(), False
         self.connect(self.laptop, self.anna, self.visitor)
-        if self.env.operation == "backup" and not self.env.newer:
+        if self.env.operation == "backup":
             self.restore_laptop()
         if self.env.operation == "unsend":
             self.unsend_offline()

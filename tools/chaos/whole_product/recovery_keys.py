@@ -83,10 +83,10 @@ def check_unread_post(env: Environment) -> None:
 
 
 def after_operation(env: Environment) -> None:
-    if env.operation == "retention" and not env.newer:
+    if env.operation == "retention":
         check_unread_post(env)
     # The rule for read messages deletes what a recovery key would read.
-    if env.newer or env.model.deletes_read:
+    if env.model.deletes_read:
         env.state.pop("late recovery key", None)
     elif env.operation == "backup":
         make_key(env)

@@ -33,7 +33,7 @@ def check_new_message(env: Environment) -> None:
 
 
 def after_operation(env: Environment) -> None:
-    if env.operation == "backup" and not env.newer:
+    if env.operation == "backup":
         lose_newest_key(env)
     elif env.operation == "restore" and "restored device" in env.state:
         check_new_message(env)

@@ -75,6 +75,5 @@ def run(env: Environment, rng: random.Random) -> None:
             )
     shutil.rmtree(trial)
     env.eventually(lambda: check_age(env, previous_ms))
-    if not env.newer:
-        check_wrong_clock(env, node, rng.choice((-40, 400)))
+    check_wrong_clock(env, node, rng.choice((-40, 400)))
     env.state.setdefault("backup", []).append((file, began, [each.name for each in env.cluster.nodes]))

@@ -87,11 +87,10 @@ def run(env: Environment, rng: random.Random) -> None:
         gateway.end_with(signal.SIGKILL, -signal.SIGKILL)
     for node in env.cluster.nodes:
         node.kill()
-    env.state["restore"] = began, True
-    env.model.restore(began, True)
+    env.model.restore(began)
     with concurrent.futures.ThreadPoolExecutor(len(env.cluster.nodes)) as pool:
         list(pool.map(lambda node: restore_node(env, location, node), env.cluster.nodes))
-    env.model.restore(began, True)  # Clients have handled answers that were under way.
+    env.model.restore(began)  # Clients have handled answers that were under way.
     env.state |= {"restored_at": env.now(), "backup": []}
     del env.cluster.settings["backup"]
     env.cluster.write()

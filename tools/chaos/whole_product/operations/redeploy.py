@@ -25,8 +25,7 @@ def deploy_failing_release(env: Environment) -> None:
 
 
 def run(env: Environment, rng: random.Random) -> None:
-    if not env.newer:
-        deploy_failing_release(env)
+    deploy_failing_release(env)
     env.deploy_tally()
     if "shop" in env.state:
         env.state["shop"].deploy()

@@ -34,33 +34,33 @@ def run(env: Environment, rng: random.Random) -> None:
     has_late_node = len(env.cluster.nodes) > 1 and rng.random() < 0.5
     if has_late_node:
         empty_inbox.run(env, rng)
-    erasures = env.try_command("retention", "erasures")  # older releases lack this command
+    erasures = env.until("the erasure list", lambda: env.try_command("retention", "erasures").stdout)
     listed = env.cluster.directory / "erasures.json"
-    listed.write_text(erasures.stdout)
+    listed.write_text(erasures)
     for node in env.cluster.nodes:
         node.kill()
-    env.state["restore"] = began, erasures.returncode == 0
-    env.model.restore(*env.state["restore"])
+    env.model.restore(began)
     # A bucket refuses requests with a wrong time, and a single node asks its operator about one.
-    allows_wrong_clock = len(env.cluster.nodes) > 1 and not env.uses_bucket and not env.newer
+    allows_wrong_clock = len(env.cluster.nodes) > 1 and not env.uses_bucket
     for node in env.cluster.nodes:
         kept = ("keys", "files") if rng.random() < 0.5 else ("keys",)
         for path in node.data.iterdir():
             if path.name not in kept:
                 shutil.rmtree(path) if path.is_dir() else path.unlink()
-        if erasures.returncode == 0 and node is env.cluster.nodes[-1]:
-            restore_with_damaged_list(env, file, erasures.stdout, node)
+        if node is env.cluster.nodes[-1]:
+            restore_with_damaged_list(env, file, erasures, node)
         done = env.try_command(
             "restore",
             *backup.restore_words(env, file),
             "--name",
             node.name,
-            *(("--erasures", listed) if erasures.returncode == 0 else ()),
+            "--erasures",
+            listed,
             node=backup.with_wrong_clock(node, 400) if allows_wrong_clock and node is env.cluster.nodes[0] else node
         )
         if done.returncode != 0:
             raise Finding("restore-fails", done.stderr)
-    env.model.restore(*env.state["restore"])  # clients have handled answers that were under way
+    env.model.restore(began)  # clients have handled answers that were under way
     env.state["restored_at"] = env.now()
     env.model.deletes_unread = True  # the backup may be from a time with any rule
     *first, last = env.cluster.nodes

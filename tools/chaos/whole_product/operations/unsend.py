@@ -27,7 +27,7 @@ def run(env: Environment, rng: random.Random) -> None:
         author = env.people[message.author]
         if author.unsend(message.location):
             env.model.delete(message, "unsend")
-        elif message.channel != ROOM or env.any_node().replica().get("level", 0) > 2:
+        else:
             raise Finding("unsend-refused", f"{message}: {author.last_error}")
     if "gateway" in env.state:
         CommandDevice(env, env.any_author(rng)).check_unsent_command_is_withheld()

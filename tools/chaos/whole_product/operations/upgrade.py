@@ -21,9 +21,6 @@ def run(env: Environment, rng: random.Random) -> None:
     for node in env.cluster.nodes:
         node.program = older
     os.environ["SIGNET_BINARY"] = env.newer or ""
-    if env.has_bucket:
-        env.cluster.settings |= env.bucket.settings()
-        env.cluster.write()
     for node in rng.sample(env.cluster.nodes, len(env.cluster.nodes)):
         node.kill() if rng.random() < 0.5 else node.stop()
         node.program = None
@@ -33,5 +30,3 @@ def run(env: Environment, rng: random.Random) -> None:
         "the feature level rises", lambda: all(node.replica().get("level", 0) > level for node in env.cluster.nodes)
     )
     env.newer = None
-    if env.uses_bucket:
-        env.until("the cluster keeps its files in the bucket", env.keeps_files_in_bucket)

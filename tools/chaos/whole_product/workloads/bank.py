@@ -13,8 +13,7 @@ def prepare(env: Environment) -> None:
 
 def step(env: Environment, rng: random.Random) -> bool:
     bank = bank_of(env)
-    # All mail of the older release is personal, so erasing the guest would end a transfer halfway. A restore can bring that release back.
-    sender = env.alice if bank.began_on_older_release else rng.choice((env.alice, env.guest))
+    sender = rng.choice((env.alice, env.guest))
     return bank.request_transfer(
         sender, rng.randrange(4), rng.randrange(4), rng.randrange(20, 100), rng.choice((150, 3_600_000))
     )
@@ -40,14 +39,12 @@ def check_books(env: Environment) -> None:
 
 def check(env: Environment) -> None:
     bank = bank_of(env)
-    if bank.is_of_older_release:
-        bank.deploy(2)
     env.eventually(lambda: check_books(env), 60)
     for transfer, keys in list(bank.keys.items()):
-        # A restore may repeat a transfer on a release with another call path. Path 0 is the previous release, whose keys hold a log index.
-        paths = [path for path, _ in keys if path != "0"]
+        # A restore may repeat a transfer on a release with another call path.
+        paths = [path for path, _ in keys]
         if len(keys) > 1 and ("restored_at" not in env.state or len(set(paths)) < len(paths)):
             raise Finding("bank-keys", f"the fee of transfer {transfer} was paid under several keys: {keys}")
-    owners = [key for keys in list(bank.keys.values()) for path, key in keys if path != "0"]
+    owners = [key for keys in list(bank.keys.values()) for _, key in keys]
     if len(set(owners)) < len(owners):
         raise Finding("bank-keys", "two fees were paid under one key")

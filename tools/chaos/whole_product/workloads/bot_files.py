@@ -10,14 +10,7 @@ PROGRAM = pathlib.Path(__file__).resolve().parents[1] / "reader_bot.py"
 
 
 def prepare(env: Environment) -> None:
-    """The older release cannot run a handler that sleeps, so the bot is deployed after the upgrade."""
-    if not env.newer:
-        env.bots["reader"] = env.command("bot", "deploy", PROGRAM)["identity"]
-
-
-def resume(env: Environment) -> None:
-    if "reader" not in env.bots or env.operation == "restore":  # the backup may be older than the bot
-        prepare(env)
+    env.bots["reader"] = env.command("bot", "deploy", PROGRAM)["identity"]
 
 
 def write_file(env: Environment, rng: random.Random) -> pathlib.Path:
@@ -27,8 +20,6 @@ def write_file(env: Environment, rng: random.Random) -> pathlib.Path:
 
 
 def step(env: Environment, rng: random.Random) -> bool:
-    if "reader" not in env.bots:
-        return True
     return env.alice.send(env.bots["reader"], "", file=write_file(env, rng)) is not None
 
 

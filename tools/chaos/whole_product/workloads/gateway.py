@@ -8,6 +8,7 @@ from ..gateway import Gateway
 
 def prepare(env: Environment) -> None:
     env.state["gateway"] = Gateway(env)
+    env.state["approvals"] = Approvals(env, env.state["gateway"].web)
 
 
 def step(env: Environment, rng: random.Random) -> bool:
@@ -28,11 +29,8 @@ def resume(env: Environment) -> None:
         gateway.check_recipient_can_rotate()
     if env.operation in ("backup", "restore"):  # each ends with a backup, which lacks this account
         gateway.add_idle_account()
-    if "approvals" not in env.state:
-        if not env.newer:  # the older release takes no requests to actors
-            env.state["approvals"] = Approvals(env, gateway.web)
-    elif env.operation == "restore":  # the backup may be older than the approval and its bot
-        env.state["approvals"].deploy()
+    if env.operation == "restore":  # the backup may be older than the approval
+        env.state["approvals"].start()
     else:
         env.state["approvals"].decide_and_start_next()
 

@@ -11,20 +11,12 @@ REPORTS = ("after the caller's deadline", "was erased", "the journal of this han
 
 
 def prepare(env: Environment) -> None:
-    """The older release cannot run the saga, so the shop opens after the upgrade."""
-    if not env.newer:
-        env.state["shop"] = Shop(env)
-
-
-def resume(env: Environment) -> None:
-    if "shop" not in env.state:
-        prepare(env)
-    elif env.operation == "restore":  # the backup may be older than the shop
-        env.state["shop"].deploy()
+    env.state["shop"] = Shop(env)
 
 
 def step(env: Environment, rng: random.Random) -> bool:
-    return "shop" not in env.state or env.state["shop"].place_order(rng.choice((env.jane, env.jane, env.guest)), rng)
+    shop: Shop = env.state["shop"]
+    return shop.place_order(rng.choice((env.jane, env.jane, env.guest)), rng)
 
 
 def check_replies(env: Environment, order: Order, status: str) -> None:

@@ -46,24 +46,17 @@ class Jobs:
 
 
 def prepare(env: Environment) -> None:
-    """The older release has no checkpoints, so the jobs start after the upgrade."""
-    if not env.newer:
-        env.state["jobs"] = Jobs(env)
+    env.state["jobs"] = Jobs(env)
 
 
 def resume(env: Environment) -> None:
-    if "jobs" not in env.state:
-        prepare(env)
-    elif env.operation == "restore":  # it repeats the steps after the backup, which may also be older than the bot
-        env.state["jobs"].requests.clear()
-        env.state["jobs"].deploy()
-    elif env.operation == "restored_copy":  # a second cluster has continued the same jobs
+    # A restore repeats the steps after its backup, and a restored copy continues the same jobs.
+    if env.operation in ("restore", "restored_copy"):
         env.state["jobs"].requests.clear()
 
 
 def step(env: Environment, rng: random.Random) -> bool:
-    if not (jobs := env.state.get("jobs")):
-        return True
+    jobs: Jobs = env.state["jobs"]
     return jobs.start(rng.choice((env.alice, env.guest)), rng.randrange(100, 500), rng.randrange(300, 1500))
 
 
