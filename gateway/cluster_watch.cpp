@@ -146,8 +146,7 @@ void cluster_watch::check_accounts() {
     checked = erasures_.run(node);
   }
   checked = checked.and_then([&] { return keys_.step(node); });
-  // wrong_format: the cluster has a node of 0.1.0, so it has neither erasure nor encryption keys.
-  if (!checked && checked.error().code != ec::wrong_format) {
+  if (!checked) {
     log_warning("cluster_check_failed", {}, log_field("reason", render(checked.error())));
     connection_->nodes.drop();
   }

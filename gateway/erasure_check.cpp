@@ -56,8 +56,6 @@ lane_state ask_about(const lane_address& lane, const node_access& access, const 
         out = state_for(end->n);
     } else if (const auto ends = ask_lane_ends(node, lane.signer, std::array{lane.recipient})) {
       out = state_for(ends->at(lane.recipient));
-    } else if (ends.error().code == ec::wrong_format) {
-      out = lane_state::unusable;
     }
     return status{};
   });

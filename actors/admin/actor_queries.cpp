@@ -6,7 +6,6 @@
 #include "actors/requests/bot_query.hpp"
 #include "actors/requests/client_access.hpp"
 #include "storage/views/actors.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <future>
@@ -57,7 +56,6 @@ admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalin
                                     const permalink& after) {
   admin::bots::actor_page out;
   std::size_t seen = 0;
-  const bool has_states = storage::find_level(txn) >= storage::level_of_spans;
   storage::scan<storage::table::actors>(
       txn, storage::encode_key(storage::bot_user_key{bot, after}), [&](const auto& key, const auto& name) {
         if (key.bot != bot)
@@ -67,9 +65,8 @@ admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalin
           out.actors.push_back({.actor = std::string{as_text(name.raw)},
                                 .status = std::string{storage::name(row.status)},
                                 .turn = row.turn,
-                                .waiting = storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size()});
-          if (has_states)
-            out.actors.back().state = signet::name(find_invocation_state(txn, {bot, key.user}));
+                                .waiting = storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size(),
+                                .state = std::string{signet::name(find_invocation_state(txn, {bot, key.user}))}});
         }
         if (++seen == actors_per_page)
           out.after = key.user.hex();

@@ -77,10 +77,6 @@ public:
                  !(is_of_removal && storage::is_removal_unfinished(txn_, *bot))))
       return fail(ec::not_found, "no bot " + name_ + "; signet bot list shows the deployed bots");
     who_ = *bot;
-    if ((is_of_removal || what == api::move.action || what == api::cancel.action) &&
-        storage::find_level(txn_) < storage::level_of_journals)
-      return fail(ec::configuration,
-                  "this command needs a higher cluster feature level; finish the rolling upgrade first");
     return request.on(api::show, [&](const auto&) { return show(who_, *storage::find_bot(txn_, who_)); })
         .on(api::releases, [&](const auto&) { return releases(); })
         .on(api::tail, &answering::tail, this)
@@ -297,8 +293,7 @@ private:
 
   result<api::applied> kill(const api::kill_request& asked) {
     const auto user = id<permalink>(asked.user);
-    if (storage::find_level(txn_) < storage::level_of_spans)
-      return fail(ec::configuration, "this command needs cluster feature level 4; finish the rolling upgrade first");
+    // Stored data: deployed programs of 0.2.0.
     if (const auto suspended = storage::read_open_work(txn_, who_, user).suspended;
         suspended && suspended->steps == 0 && storage::read_conversation(txn_, who_, user).attempts == 0)
       return fail(ec::configuration, "this program keeps its suspended handler in its state, as those of release 0.2.0 "
@@ -313,9 +308,6 @@ private:
   }
 
   result<api::applied> configure(const api::configure_request& asked) {
-    if (storage::find_level(txn_) == level_first)
-      return fail(ec::configuration,
-                  "bot settings need a higher cluster feature level; finish the rolling upgrade first");
     return find_settings_key(route_.keys, name_)
         .and_then(
             [&](const data_key& key) { return read_setting_changes(asked, storage::read_settings(txn_, who_), key); })
@@ -467,15 +459,6 @@ private:
       const auto manifest = bots::read_manifest(what.manifest);
       if (manifest.name != what.name)
         return fail(ec::configuration, "the program declares the bot name " + manifest.name);
-      if (manifest.is_of_actors() && storage::find_level(txn_) == level_first)
-        return fail(ec::configuration,
-                    "actors, signatures() and dead-letter handlers need a higher cluster feature level; finish the "
-                    "rolling upgrade first");
-      if (!manifest.queries.empty() && storage::find_level(txn_) < storage::level_of_journals)
-        return fail(ec::configuration, "queries need release 0.3.0 on every node; finish the rolling upgrade first");
-      if (!manifest.open_to_clients.empty() && storage::find_level(txn_) < storage::level_of_spans)
-        return fail(ec::configuration,
-                    "open_to_clients needs cluster feature level 4; finish the rolling upgrade first");
       if (!manifest.open_to_named_clients.empty() && storage::find_level(txn_) < level_of_named_clients)
         return fail(ec::configuration,
                     "named clients in open_to_clients need cluster feature level 5; finish the rolling upgrade first");

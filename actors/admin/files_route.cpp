@@ -15,7 +15,6 @@
 #include "storage/setup/bucket_variables.hpp"
 #include "storage/views/file_bucket.hpp"
 #include "storage/views/files.hpp"
-#include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
@@ -54,9 +53,8 @@ result<admin::files::census_answer> accept_loss(const running_node& at, const st
     return fail(ec::not_found,
                 "this token does not match the files that currently have no copy. Run signet cluster files again");
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  if (!replica || storage::find_level(at.store.read()) < storage::level_of_copies)
-    return fail(ec::wrong_format,
-                "recording a file loss needs a higher cluster feature level; finish the rolling upgrade first");
+  if (!replica)
+    return fail(ec::internal, "the replica is not running; check the node's log");
   for (const auto& each : lost.named)
     if (const auto applied =
             propose_and_wait(at.system, replica, file_changed_entry({file_change::kind::lost, each}), true);
@@ -102,9 +100,8 @@ result<std::string> acquire_for_files(const running_node& at, const std::string&
 
 result<admin::files::file_location> move_files(const running_node& at, const admin::files::file_location& request) {
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
-  if (!replica || storage::find_level(at.store.read()) < level_of(entry_kind::file_bucket_changed))
-    return fail(ec::wrong_format,
-                "moving files needs a higher cluster feature level; finish the rolling upgrade first");
+  if (!replica)
+    return fail(ec::internal, "the replica is not running; check the node's log");
   const auto url = request.location == "local" ? std::string{} : acquire_for_files(at, request.location);
   const auto applied = url.and_then([&](const std::string& to) {
     return propose_and_wait(at.system, replica,

@@ -41,7 +41,7 @@ status record_admission_policy(const running_node& at) {
     return {};
   const auto state = query_replica(at);
   // The rest of the log may have another policy.
-  if (state.leader.empty() || state.level < 2 || state.applied_index < state.committed_index || at.listeners.joining)
+  if (state.leader.empty() || state.applied_index < state.committed_index || at.listeners.joining)
     return fail(ec::not_leader, "the cluster is still starting; try again");
   return propose_and_wait(at.system, caf::actor_cast<replica_actor>(at.child("replica")),
                           admission_policy_entry(at.settings, configured_policy(at.settings)), true)

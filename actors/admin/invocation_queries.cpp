@@ -6,7 +6,6 @@
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
-#include "storage/views/level.hpp"
 
 #include <set>
 
@@ -138,7 +137,7 @@ std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const 
 
 std::uint64_t find_turn_to_abort(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
   const auto conversation = storage::read_conversation(txn, bot, user);
-  if (conversation.attempts == 0 || storage::find_level(txn) < storage::level_of_checkpoints)
+  if (conversation.attempts == 0)
     return 0;
   const auto suspended = storage::read_open_work(txn, bot, user).suspended;
   const bool can_be_told = suspended && suspended->steps > 0 &&

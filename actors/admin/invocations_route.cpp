@@ -9,7 +9,6 @@
 #include "messages/admin/dispatcher.hpp"
 #include "messages/util/actor_keys.hpp"
 #include "storage/views/bot_removal.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
@@ -55,7 +54,7 @@ result<admin::invocations::actor_page> answer_actor_search(const storage::read_t
     admin::invocations::actor_page out{.after = page.after};
     for (const auto& each : page.actors)
       if (auto name = readable_key(each.actor); name.find(asked.search) != std::string::npos)
-        out.actors.push_back({std::move(name), each.state.value(), each.status, each.turn, each.waiting});
+        out.actors.push_back({std::move(name), each.state, each.status, each.turn, each.waiting});
     return out;
   });
 }
@@ -64,9 +63,6 @@ result<admin::invocations::actor_page> answer_actor_search(const storage::read_t
 
 result<std::string> handle_invocations(const running_node& at, const std::string& body) {
   const auto txn = at.store.read();
-  if (storage::find_level(txn) < storage::level_of_spans)
-    return fail(ec::configuration,
-                "invocations and traces need cluster feature level 4; finish the rolling upgrade first");
   return admin::dispatcher{body}
       .on(admin::invocations::list, answer_invocation_list, txn, at.clock.wall())
       .on(admin::invocations::show, answer_invocation, txn, at.clock.wall())

@@ -19,8 +19,7 @@ void correct_log_time(const running_node& at) {
   const auto log_time = storage::read_applied(at.store.read()).last_time;
   if (!at.clock.corrects(log_time))
     return;
-  const auto replica = query_replica(at);
-  if (!replica.leads_surely || replica.level < 2)
+  if (!query_replica(at).leads_surely)
     return;
   spdlog::warn("log_clock_set node={} back_by_s={}", at.settings.name,
                (value(log_time) - value(at.clock.wall())) / 1'000);

@@ -8,7 +8,6 @@
 #include "messages/admin/roster.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/gateways.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -106,9 +105,6 @@ roster_answer authorize_gateway(const running_node& at, bool is_authorized,
   if (!key || key->is_zero())
     return fail(ec::configuration,
                 "the key of a gateway has 64 hexadecimal digits; print it there with: signet gateway key");
-  if (storage::find_level(at.store.read()) < level_of(entry_kind::gateway_changed))
-    return fail(ec::wrong_format,
-                "authorizing a gateway needs cluster feature level 4; finish the rolling upgrade first");
   const auto answer = propose_for_roster(at, gateway_changed_entry({*key, is_authorized}));
   if (!answer)
     return tl::make_unexpected(answer.error());

@@ -29,8 +29,8 @@ struct clock_reading {
 struct clock_sight {
   running_ms at{};
   wall_ms machine{};
-  bool synchronised = false; ///< the kernel says that something keeps the machine's clock right
-  std::size_t clocks = 1;    ///< of this node and the other voters; 1: it is alone, or the others tell nothing
+  bool synchronised = false;           ///< the kernel says that something keeps the machine's clock right
+  std::size_t clocks = 1;              ///< of this node and the other voters; 1: it is alone
   std::vector<clock_reading> others{}; ///< of the other voters, those who were heard of lately
 };
 

@@ -13,7 +13,7 @@
 
 namespace signet {
 
-/// Asks for the acknowledgements of all devices. A node of 0.2.0 answers this without writing any.
+/// Asks for the acknowledgements of all devices.
 inline constexpr cursor_asked all_cursors{};
 
 class cursors_state {

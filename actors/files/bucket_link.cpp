@@ -41,8 +41,8 @@ void bucket_link::step() {
     if (std::exchange(is_claimed_, is_active_ && storage::is_claimed(txn, setting_)) != is_claimed_ ||
         before != setting_)
       probe_at_ = {};
-    awaits_setting_ = !configured_.empty() && value(setting_.changed) == 0 &&
-                      storage::find_level(txn) >= level_of(entry_kind::file_bucket_changed);
+    awaits_setting_ =
+        !configured_.empty() && value(setting_.changed) == 0 && storage::find_level(txn) >= storage::level_served_min;
   }
   if (awaits_setting_)
     change_setting({.what = file_bucket_change::kind::configured, .location = configured_});

@@ -1,15 +1,11 @@
 #include "actors/files/bucket_witnesses.hpp"
 
 #include "storage/file_bucket/object_format.hpp"
-#include "storage/views/level.hpp"
 
 namespace signet {
 
 void bucket_witnesses::confirm(const std::string& object, std::function<void(const status&)> then) {
-  constexpr std::uint32_t first_level = 4;
   constexpr std::uint64_t timeout_ms = 15'000;
-  if (storage::find_level(service_.ports().disk.read()) < first_level)
-    return then({});
   requests_[object] = {std::move(then), now() + timeout_ms, {}, {{service_.rules().node, true}}};
   step();
 }

@@ -3,7 +3,6 @@
 #include "storage/file_bucket/placement.hpp"
 #include "storage/metadata/rows.hpp"
 #include "storage/views/files.hpp"
-#include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
@@ -20,10 +19,6 @@ void census_taker::hear(const std::string& node, const file_frame& frame) {
     service_.ports().say(file_frame{file_word::checked, frame.id, found.blocks, state}.encode(), node);
   } else if (frame.what == file_word::checked && frame.rest.size() == 1) {
     take(node, frame.id, {copy_state{frame.rest[0]}, frame.number});
-  } else if (const auto file = page_.find(frame.id);
-             frame.what == file_word::have && takes_word_ && file != page_.end()) {
-    take(node, frame.id,
-         {frame.number == file->second.name.blocks() ? copy_state::verified : copy_state::lacking, frame.number});
   }
 }
 
@@ -49,7 +44,6 @@ void census_taker::begin(steady_ms since, std::string bucket_problem) {
   for (const auto& each : members)
     census_->asked.insert(each.address);
   self_ = members.size() == 1 ? members.front().address : service_.rules().node;
-  takes_word_ = storage::find_level(txn) < storage::level_of_copies;
   since_ = since;
   after_.reset();
   files_done_ = 0;
@@ -95,7 +89,7 @@ void census_taker::ask_open() {
         census_->silent.insert(node);
         file.open.erase(node);
       } else {
-        say((takes_word_ ? file_frame{file_word::who, id} : file_frame{file_word::check, id, age_ms}).encode(), node);
+        say(file_frame{file_word::check, id, age_ms}.encode(), node);
       }
     }
   }

@@ -1,8 +1,6 @@
 #pragma once
 // CENSUS TAKER: asks every member to verify its copy of each stored file, some files at a time, and answers such
-// questions of other nodes. Below feature level 3 a member may run a release that cannot verify on request; then its
-// word that it has the file counts. Files in a bucket are checked by an audit before that. On the file service's
-// thread.
+// questions of other nodes. Files in a bucket are checked by an audit before that. On the file service's thread.
 
 #include "actors/files/bucket_cleaner.hpp"
 #include "actors/files/census_board.hpp"
@@ -43,7 +41,6 @@ private:
   std::string self_;
   steady_ms since_{}, ask_at_{};
   std::uint64_t files_done_ = 0, blocks_done_ = 0;
-  bool takes_word_ = false;
 };
 
 } // namespace signet

@@ -6,11 +6,11 @@
 //     full          it has no room for the file
 //     get           from this block on; rest: how many blocks, u32
 //     blocks        rest: those blocks
-//     check         verify your copy, unless you have done so within this many milliseconds. From feature level 3 on
+//     check         verify your copy, unless you have done so within this many milliseconds
 //     checked       so many blocks are good; rest: a copy_state, u8
 //     keep          verify your copy, if the log's file bucket setting is the one in rest, an index u64
 //     kept          the number is a copy_state; rest: as in the question
-//     find          look for an object in your bucket; rest: its name. From feature level 4 on
+//     find          look for an object in your bucket; rest: its name
 //     found         the number is 1 if it is there, and 0 if not; rest: as in the question
 
 #include "messages/bytes.hpp"

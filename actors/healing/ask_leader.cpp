@@ -108,7 +108,7 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)
       return fail(ec::malformed, "node " + answer.node + " returned no log record");
-    if (said.value("applied", std::uint64_t{0}) < value(applied)) // older releases do not say
+    if (said.value("applied", std::uint64_t{0}) < value(applied))
       return fail(ec::overloaded, "node " + answer.node + " may still hold contents that are deleted here");
     append(out, *part);
     from = answer.node;

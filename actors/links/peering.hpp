@@ -21,7 +21,7 @@ namespace storage {
 class replicator;
 }
 
-/// What nodes say to each other beside the log, from level 2 on; bots from level 3.
+/// What nodes say to each other beside the log.
 /// The first byte of such a frame; one for the replica begins with 0.
 enum class aside : std::uint8_t { signal = 1, files, bots };
 

@@ -112,7 +112,7 @@ void operator_desk::finish_ping_rounds(steady_ms now) {
     bool may_reply = false;
     for (auto& each : state.members)
       if (round.silent.contains(each.node))
-        may_reply |= std::exchange(each.alive, false).value_or(false);
+        may_reply |= std::exchange(each.alive, false);
     if (may_reply && !state.stale && now < round.until) {
       ++at;
       continue;
@@ -240,8 +240,8 @@ admin::cluster::zone_report zones_of(const admin::cluster::state& cluster, const
       const auto found = zone_of.find(node);
       const bool named = found != zone_of.end() && !found->second.empty();
       const auto zone = named ? found->second : "node " + node;
-      // A leader of the first release says only who is linked. Messages need a majority with space above the reserve.
-      const bool is_alive = each.alive.value_or(each.linked) && each.room != "full" && each.room != "low";
+      // Messages need a majority with space above the reserve.
+      const bool is_alive = each.alive && each.room != "full" && each.room != "low";
       ++voters[zone];
       alive[zone] += is_alive;
       ++all;

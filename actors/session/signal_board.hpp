@@ -21,7 +21,7 @@ public:
   void unsubscribe(subscription which);
 
   void send(const permalink& to, bytes_view payload);
-  /// The same for the topic `progress`. It needs feature level 4.
+  /// The same for the topic `progress`.
   void send_progress(const permalink& to, bytes_view payload);
   /// permalink ‖ payload, for the sessions of this node.
   void pass_on(bytes_view signal);

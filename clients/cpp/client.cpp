@@ -192,7 +192,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
   const auto known = where.find_pin(options.url);
   hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
-  hello.props.add_user("offers", "?").add_user("pulse", "1");
+  hello.props.add_user("pulse", "1");
   if (options.gateway_key)
     hello.props.add_user(std::string(gateway_property), options.gateway_key->public_half().hex());
   if (auto sent = me.send(hello); !sent)
@@ -270,9 +270,6 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.publishes_max_ = said->props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX);
-  for (const std::string topic : {"readers", "file", "query", "account", "actor", "progress"})
-    if (said->props.find_user("offers").value_or("").find(topic) != std::string_view::npos)
-      me.json_topics_.insert("signet/v1/" + topic);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
     return tl::make_unexpected(pinned.error());
   for (const auto& other : vouched_by(me.node_, said->props))

@@ -93,7 +93,7 @@ public:
   result<identity_answer> publish_identity(const identity_version& version);
   result<identity_answer> lookup(const permalink& who);
 
-  /// The topics that speak JSON (docs/protocol.md, 16.2), by their last word. A refusal is an error; wrong_format: the cluster is too old.
+  /// The topics that speak JSON (docs/protocol.md, 16.2), by their last word. A refusal is an error.
   struct json_answer {
     nlohmann::json fields;
     bytes data;
@@ -102,7 +102,7 @@ public:
   /// The same in two halves, for several at a time.
   result<std::uint64_t> post(const std::string& topic, nlohmann::json request, bytes_view data = {});
   result<json_answer> answer_to(std::uint64_t id);
-  /// Subscribes to the progress of steps if the node offers that. take_progress() gives the newest 1,000 that have arrived.
+  /// Subscribes to the progress of steps. take_progress() gives the newest 1,000 that have arrived.
   status follow_progress();
   std::deque<nlohmann::json> take_progress() { return std::exchange(progress_, {}); }
 
@@ -140,7 +140,6 @@ private:
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
   std::map<std::uint64_t, std::optional<json_answer>> posted_;
   std::deque<nlohmann::json> progress_;
-  std::set<std::string> json_topics_;        // topics that the node offers
   std::size_t unread_bytes_ = 0;       // of arrived_ and answers_
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;

@@ -42,13 +42,10 @@ result<encryption_key> make_encryption_key(const own_identity& who, const cluste
       .map([&] { return encryption_secret{std::move(secret)}.key; });
 }
 
-std::uint64_t cluster_time_or_local(const readers_found& found) {
-  return found.cluster_time_ms != 0 ? found.cluster_time_ms : value(local_time());
-}
-
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
 
-/// When a key was replaced, by both clocks. A note of 0.2.0 has the local time only.
+/// When a key was replaced, by both clocks.
+/// Stored data: a note of 0.2.0 has the local time only, and counts as absent.
 struct key_end {
   std::uint64_t local_ms = 0, cluster_ms = 0;
 };
@@ -89,12 +86,12 @@ status announce(const home& where, const own_identity& who, client& node, bool a
   const auto held = home::lock_briefly(who.directory);
   const auto device = held.and_then([&](const home::lock&) { return where.load_key(who, key_purpose::sign); });
   const auto found = device.and_then([&](const signing_key&) { return find_readers(where, node, who.who()); });
-  if (!found || !found->is_offered)
-    return found.map([](const readers_found&) {});
+  if (!found)
+    return tl::make_unexpected(found.error());
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
   const bool reads = how_it_reads(who) == reads_with::signet && (!avoids_new_key || record.can_read());
-  const wall_ms now{cluster_time_or_local(*found)};
+  const wall_ms now{found->cluster_time_ms};
   const auto key = reads ? current_encryption_key(who, cluster, record, value(now)) : encryption_key{};
   if (!key)
     return tl::make_unexpected(key.error());
@@ -110,7 +107,7 @@ status announce(const home& where, const own_identity& who, client& node, bool a
     if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
       return tl::make_unexpected(published.error());
   for (const auto& [made, file] : files)
-    if (made != files.rbegin()->first && found->cluster_time_ms != 0)
+    if (made != files.rbegin()->first)
       note_key_end(file, {value(local_time()), found->cluster_time_ms});
   return {};
 }
@@ -149,7 +146,7 @@ status replace_encryption_keys(const home& where, const own_identity& who, clien
   if (!found)
     return tl::make_unexpected(found.error());
   for (const auto& [cluster, files] : key_files_by_cluster(who))
-    if (const auto made = make_encryption_key(who, cluster, files, cluster_time_or_local(*found)); !made)
+    if (const auto made = make_encryption_key(who, cluster, files, found->cluster_time_ms); !made)
       return tl::make_unexpected(made.error());
   return {};
 }
@@ -160,7 +157,7 @@ void delete_old_encryption_keys(const home& where, const own_identity& who, clie
     if (!ended || value(local_time()) < ended->local_ms + encryption_key_grace_ms)
       continue;
     const auto found = find_readers(where, node, who.who());
-    if (!found || found->cluster_time_ms == 0 || found->inbox_end > std::max(read_up_to, found->acknowledged))
+    if (!found || found->inbox_end > std::max(read_up_to, found->acknowledged))
       return;
     // A restore can announce a key again that was replaced early, and senders trust it for its usual lifetime.
     if (found->cluster_time_ms <

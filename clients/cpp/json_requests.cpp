@@ -22,8 +22,6 @@ error refusal_of(const nlohmann::json& answer) {
 result<std::uint64_t> client::post(const std::string& topic, nlohmann::json request, bytes_view data) {
   mqtt::publish packet;
   packet.topic = "signet/v1/" + topic;
-  if (!json_topics_.contains(packet.topic))
-    return fail(ec::wrong_format, "this node runs an older release");
   if (auto subscribed = topics_.contains(packet.topic) ? status{} : subscribe({packet.topic}); !subscribed)
     return tl::make_unexpected(subscribed.error());
   request["id"] = ++last_correlation_;
@@ -35,7 +33,7 @@ result<std::uint64_t> client::post(const std::string& topic, nlohmann::json requ
 
 status client::follow_progress() {
   const std::string topic = "signet/v1/progress";
-  return !json_topics_.contains(topic) || topics_.contains(topic) ? status{} : subscribe({topic});
+  return topics_.contains(topic) ? status{} : subscribe({topic});
 }
 
 void client::keep_json_answer(bytes_view payload) {
@@ -83,12 +81,11 @@ result<client::json_answer> client::ask_json(const std::string& topic, const nlo
 result<wall_ms> client::cluster_time() {
   using namespace std::chrono_literals;
   if (!told_time_ || in({}) > told_time_->second + 10s)
-    if (const auto asked = ask_json("readers", nlohmann::json::object());
-        !asked && asked.error().code != ec::wrong_format)
+    if (const auto asked = ask_json("readers", nlohmann::json::object()); !asked)
       return tl::make_unexpected(asked.error());
-  const auto local = local_time();
   if (!told_time_)
-    return local;
+    return fail(ec::malformed, "the node's answer has no cluster time");
+  const auto local = local_time();
   constexpr std::uint64_t tolerance_ms = 250;
   const wall_ms estimate{value(told_time_->first) + static_cast<std::uint64_t>((in({}) - told_time_->second) / 1ms)};
   return value(std::max(local, estimate)) - value(std::min(local, estimate)) <= tolerance_ms ? local : estimate;

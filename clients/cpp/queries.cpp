@@ -28,8 +28,6 @@ result<query_reply> query_bot(client& node, const permalink& bot, const std::str
   if (!actor.empty())
     request["actor"] = actor;
   const auto answer = node.ask_json("query", request);
-  if (!answer && answer.error().code == ec::wrong_format)
-    return fail(ec::wrong_format, "queries need release 0.3.0 on every node");
   if (!answer && answer.error().code == ec::not_authorized)
     return fail_explained(ec::not_authorized, answer.error().context);
   if (!answer)

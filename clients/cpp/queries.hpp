@@ -15,7 +15,7 @@ struct query_reply {
 /// Why a node would not accept this query; `actor` is empty for the identity's own conversation.
 status validate_query(const std::string& name, const std::string& text, const std::string& actor);
 /// Errors: not_found (the bot, the kind of actor or an open query), not_authorized (it is open only to others),
-/// overloaded, wrong_format (the cluster is too old).
+/// overloaded.
 result<query_reply> query_bot(client& node, const permalink& bot, const std::string& name, const std::string& text,
                               const std::string& actor);
 

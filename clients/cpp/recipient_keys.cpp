@@ -18,13 +18,12 @@ std::vector<bytes> octets_in(const nlohmann::json& list) {
 /// Keeps the chain, and notes in `out` what else the node says.
 status ask_for_readers(const home& where, client& node, const permalink& whose, readers_found& out) try {
   const auto answer = node.ask_json("readers", {{"people", {whose.hex()}}});
-  out.is_offered = answer || answer.error().code != ec::wrong_format;
   if (!answer)
-    return out.is_offered ? tl::make_unexpected(answer.error()) : status{};
+    return tl::make_unexpected(answer.error());
   const auto& person = answer->fields.at("people").at(0);
   out.inbox_end = inbox_position{answer->fields.at("inbox_end").get<std::uint64_t>()};
-  out.acknowledged = inbox_position{answer->fields.value("acknowledged", std::uint64_t{0})};
-  out.cluster_time_ms = answer->fields.value("time_ms", std::uint64_t{0});
+  out.acknowledged = inbox_position{answer->fields.at("acknowledged").get<std::uint64_t>()};
+  out.cluster_time_ms = answer->fields.at("time_ms").get<std::uint64_t>();
   out.stale_before = wall_ms{answer->fields.value("stale_before_ms", std::uint64_t{0})};
   constexpr std::uint64_t time_ms_max = 1ULL << 48; // so that a node cannot use up the steps
   out.step_min = std::min(answer->fields.value("restored_ms", std::uint64_t{0}), time_ms_max);
@@ -50,8 +49,6 @@ bool is_usable(const reader_record& record, const readers_found& found) {
 }
 
 std::string why_not_private(const readers_found& found) {
-  if (!found.is_offered)
-    return "a node of this cluster runs an older release";
   if (found.devices == 0)
     return "the node does not know them";
   if (found.is_bot)
@@ -152,7 +149,7 @@ result<readers_found> look_up_readers(const home& where, client& node, const per
     append(now, encode(each));
   if (now == before)
     return out;
-  if (has_waited || !out.is_offered || out.is_bot || !out.records.empty())
+  if (has_waited || out.is_bot || !out.records.empty())
     return write_file(file, now, true).map([&] { return out; });
   out.key_wait = std::chrono::seconds{has_replaced_all_devices(*chain) ? 5 : 1};
   return out;
@@ -210,7 +207,7 @@ result<std::vector<encryption_key>> choose_readers(const home& where, client& no
   const auto name = where.name_of(recipient);
   if (theirs->has_new_device)
     warn(name + " has a new device");
-  if (privacy != "required" && theirs->is_offered && theirs->devices == 0)
+  if (privacy != "required" && theirs->devices == 0)
     return fail(ec::unknown_identity, name + " is not published here, or was erased (not_for_here). A new recipient "
                                              "must first run: signet id publish NAME. Nothing was sent");
   if (privacy != "required" && (theirs->is_bot || theirs->asks_for_plaintext)) {

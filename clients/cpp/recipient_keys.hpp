@@ -17,11 +17,10 @@ struct readers_found {
   bool is_bot = false;                ///< a node has said so, and nothing that the identity has signed contradicts it
   bool asks_for_plaintext = false;    ///< every device has signed that request
   bool has_new_device = false;
-  std::chrono::seconds key_wait{};   ///< how long to wait for the first key of a new or rotated identity
-  bool is_offered = true;            ///< false: a node runs an older release
-  inbox_position inbox_end{};        ///< of who asks
-  inbox_position acknowledged{};     ///< by the device that asks
-  std::uint64_t cluster_time_ms = 0; ///< 0: the node runs 0.2.0, which does not tell it
+  std::chrono::seconds key_wait{}; ///< how long to wait for the first key of a new or rotated identity
+  inbox_position inbox_end{};      ///< of who asks
+  inbox_position acknowledged{};   ///< by the device that asks
+  std::uint64_t cluster_time_ms = 0;
   wall_ms stale_before{};     ///< a restore may have brought back deleted keys that were announced before this time
   std::uint64_t step_min = 0; ///< above the step of any announcement that a restore has rolled back
   public_key recovery_key{};

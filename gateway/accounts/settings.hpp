@@ -41,7 +41,6 @@ struct account_settings {
   std::uint32_t max_delivery_bytes = 0; ///< of an MQTT packet; 0: no limit of its own
   std::string webhook_url{}, webhook_secret{};
   std::vector<std::string> webhook_addresses{};
-  // Release 0.3.0 refuses a file that has these.
   omitted_if_empty<hook_settings> hooks{};
   std::optional<bool> callbacks{};
   SIGNET_JSON_FIELDS(format, id, permalink, secret, password_hash, names, allow, send, receive, ignore, privacy,

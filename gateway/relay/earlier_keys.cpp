@@ -19,7 +19,7 @@ status report_lost(store& in, const account_config& account, client_core::client
     recipients.push_back(each.address.recipient);
   auto ends = ask_lane_ends(node, lanes.front().address.signer, recipients);
   if (!ends)
-    return ends.error().code == ec::wrong_format ? status{} : tl::make_unexpected(ends.error());
+    return tl::make_unexpected(ends.error());
   for (const auto& [address, n] : lanes) {
     const auto cluster_has = value((*ends)[address.recipient]);
     if (cluster_has >= value(n))

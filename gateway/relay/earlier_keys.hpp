@@ -6,7 +6,7 @@
 
 namespace signet::gateway {
 
-/// Where the lanes of a key of the account to at most 100 recipients end. wrong_format: the node is too old to say.
+/// Where the lanes of a key of the account to at most 100 recipients end.
 result<std::map<permalink, lane_number>> ask_lane_ends(client_core::client& node, const public_key& signer,
                                                        std::span<const permalink> recipients);
 /// Logs cluster_lost_messages once for each such lane. It blocks.

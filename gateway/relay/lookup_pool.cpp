@@ -64,8 +64,6 @@ status lookup_pool::ask_about_actor(const account_config& account, const nlohman
     return is_answer_of_node(answer) ? status{} : answer;
   };
   const auto asked = run(account, ask, fresh_at);
-  if (!answer && answer.error().code == ec::wrong_format)
-    return fail(ec::wrong_format, "requests to actors need release 0.4.0 on every node; finish the upgrade");
   return asked ? answer : asked;
 }
 

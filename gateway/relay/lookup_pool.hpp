@@ -11,7 +11,7 @@ namespace signet::gateway {
 /// Whether the node has decided about the request, so that its connection is still good.
 template <class T>
 bool is_answer_of_node(const result<T>& answer) {
-  constexpr std::array decided{ec::not_found, ec::not_authorized, ec::overloaded, ec::rate_limited, ec::wrong_format};
+  constexpr std::array decided{ec::not_found, ec::not_authorized, ec::overloaded, ec::rate_limited};
   return answer || std::ranges::count(decided, answer.error().code) > 0;
 }
 

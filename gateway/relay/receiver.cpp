@@ -4,9 +4,7 @@ namespace signet::gateway {
 namespace {
 
 struct inbox_extent {
-  std::uint64_t inbox_end = 0;
-  std::optional<std::uint64_t> acknowledged{}; ///< a node of 0.2.0 does not say
-  std::uint64_t inbox_read = 0;
+  std::uint64_t inbox_end = 0, acknowledged = 0, inbox_read = 0;
   SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read)
 };
 
@@ -119,7 +117,7 @@ status message_receiver::skip_read_under_earlier_keys(std::vector<clients::messa
     return {};
   const auto answer = connection_->nodes.current()->ask_json("readers", nlohmann::json::object());
   if (!answer)
-    return answer.error().code == ec::wrong_format ? status{} : tl::make_unexpected(answer.error());
+    return tl::make_unexpected(answer.error());
   const auto read_up_to = read_json<inbox_extent>(answer->fields).inbox_read;
   may_repeat_ = messages.back().position < read_up_to;
   std::set<message_id> repeated;
@@ -141,16 +139,14 @@ result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
       return messages;
     started = started.value_or(client_core::in({}));
     const auto answer = node->ask_json("readers", nlohmann::json::object());
-    if (!answer && answer.error().code != ec::wrong_format) {
+    if (!answer) {
       connection_->nodes.drop();
       return tl::make_unexpected(answer.error());
     }
-    const auto extent = answer ? read_json<inbox_extent>(answer->fields) : inbox_extent{UINT64_MAX};
-    const auto waited = client_core::in({}) - *started;
-    if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged.value_or(0)}) ||
-        (!extent.acknowledged && waited > 1s))
+    const auto extent = read_json<inbox_extent>(answer->fields);
+    if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged}))
       return messages;
-    if (waited > node->timeout()) {
+    if (client_core::in({}) - *started > node->timeout()) {
       connection_->nodes.drop();
       return fail(ec::unknown_outcome, "the node does not deliver the rest of the inbox");
     }

@@ -141,16 +141,16 @@ status message_sender::follow_key_changes(client& node) {
   if (keys_known_at_)
     request["since"] = *keys_known_at_;
   auto answer = node.ask_json("readers", request);
-  if (!answer && answer.error().code != ec::wrong_format)
+  if (!answer)
     return tl::make_unexpected(answer.error());
-  const auto changed = answer ? answer->fields["changed"] : nlohmann::json{};
+  const auto changed = answer->fields["changed"];
   const auto has_changed = [&](const permalink& who) {
     return !changed.is_array() || std::count(changed.begin(), changed.end(), to_hex(who.view().first(4))) > 0;
   };
   for (const auto& [to, lane] : lanes_)
     if (has_changed(to) || has_changed(connection_->who.who()))
       lane->forget_readers();
-  const bool has_index = answer && answer->fields["index"].is_number_unsigned();
+  const bool has_index = answer->fields["index"].is_number_unsigned();
   keys_known_at_ = has_index ? std::optional{answer->fields["index"].get<std::uint64_t>()} : std::nullopt;
   return {};
 }

@@ -19,7 +19,7 @@ struct runner_details {
   std::uint64_t epoch{}, release{}, unwritten{}, turns{}, messages{}, failures{}, dead_letters{}, in_doubt{};
   std::map<std::string, std::uint64_t> outages{};
   std::string restless{}, last_failure{};
-  std::optional<bool> process_failed{}; ///< `last_failure` is one of the current release's process; not in 0.3.0
+  bool process_failed{}; ///< `last_failure` is one of the current release's process
   SIGNET_JSON_FIELDS(identity, epoch, release, unwritten, turns, messages, failures, dead_letters, in_doubt, outages,
                      restless, last_failure, process_failed)
 };

@@ -206,7 +206,7 @@ struct conversation_state {
   std::optional<std::vector<table_row>> rows{};
   std::optional<open_invocation> invocation{};
   std::optional<std::string> node{};           ///< on which its turns run; a node without peers does not say
-  std::optional<invocations::entry> current{}; ///< from feature level 4 on
+  std::optional<invocations::entry> current{}; ///< absent while the actor is idle
   SIGNET_JSON_FIELDS(user, status, turn, attempts, waiting, state, shown, timers, letter, actor, calls, tables, rows,
                      invocation, node, current)
 };
@@ -239,8 +239,8 @@ struct dead_letter {
 struct actor_entry {
   std::string actor{}, status{};
   std::uint64_t turn{}, waiting{};
-  std::optional<std::string> node{};  ///< as in conversation_state
-  std::optional<std::string> state{}; ///< of its invocation, or idle; from feature level 4 on
+  std::optional<std::string> node{}; ///< as in conversation_state
+  std::string state{};               ///< of its invocation, or idle
   SIGNET_JSON_FIELDS(actor, status, turn, waiting, node, state)
 };
 

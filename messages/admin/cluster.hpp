@@ -10,9 +10,8 @@ struct member {
   std::string node{};
   std::uint64_t id{};
   std::string role{};
-  bool leader{}, linked{};
-  std::optional<bool> alive{}; ///< the first release does not report it
-  std::string room{};          ///< free space: "fine", "low" or "full"
+  bool leader{}, linked{}, alive{};
+  std::string room{}; ///< free space: "fine", "low" or "full"
   std::optional<std::uint64_t> reads_level{}, heard_ms_ago{};
   std::optional<std::uint64_t> match_index{}, lag_entries{}; ///< only from a leader
   std::optional<std::string> zone{};                         ///< added by the node that was asked
@@ -46,7 +45,7 @@ struct state {
   std::string cluster{}, answered_by{}, leader{};
   bool stale{}, joining{}, removed{};
   std::uint64_t term{}, last_index{}, committed_index{}, applied_index{};
-  std::uint64_t level{}; ///< the first release does not report it
+  std::uint64_t level{};
   std::vector<member> members{};
   std::vector<std::string> waiting_to_join{};
   std::vector<membership_change> orders{}; ///< in the log, and not done yet

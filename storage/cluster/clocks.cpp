@@ -16,7 +16,7 @@ void replicator::machine_shows(wall_ms clock) { state_->machine_clock = clock; }
 voters_clocks replicator::clocks(steady_ms now) const {
   const auto& s = *state_;
   voters_clocks out;
-  if (joining() || s.store->level() < 2)
+  if (joining())
     return out;
   for (const auto& member : consensus().members()) {
     if (member.role != raft::member_role::voter || member.id == s.self())

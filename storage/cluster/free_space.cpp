@@ -21,7 +21,7 @@ std::string_view name(peer::room x) {
   return "?";
 }
 
-/// Who has told nothing, because it is of an older release or has just been linked, counts as fine.
+/// Who has told nothing, because it has just been linked, counts as fine.
 peer::room replicator::state::free_space_of(const std::string& node) const {
   if (node == options.node)
     return store->room();

@@ -9,11 +9,8 @@ namespace signet::storage {
 std::uint32_t replicator::state::level_wanted() const { return std::max(store->level_in_log(), level_proposed); }
 
 bool replicator::state::may_get_log(const std::string& node) const {
-  const auto level = level_wanted();
-  if (level == level_first)
-    return true; // every release reads that, also before it has said so
   const auto found = known.all().find(node);
-  return found != known.all().end() && found->second.reads >= level;
+  return found != known.all().end() && found->second.reads >= level_wanted();
 }
 
 bool replicator::state::refuses_link(const std::string& node, const peer::frame& what, steady_ms now,
@@ -61,7 +58,7 @@ void replicator::state::raise_level(replicator_turn& out) {
 }
 
 void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
-  if (store->joining() || options.reads < 2)
+  if (store->joining())
     return;
   const peer::vitals here{value(machine_clock) != 0 ? machine_clock : wall, store->room(), wall,
                           store->base_snapshot().standing, store->base_snapshot().digested};
@@ -72,7 +69,7 @@ void replicator::state::tell_vitals(steady_ms now, replicator_turn& out) {
   vitals_told = now;
   told_vitals = here;
   for (const auto& [node, each] : known.all())
-    if (each.linked && each.reads >= 2)
+    if (each.linked && each.reads != 0)
       send(out, node, {}, here);
 }
 

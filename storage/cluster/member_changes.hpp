@@ -10,7 +10,7 @@
 //
 // An order is written into the log before its first step, and struck out behind its last one (views/member_orders.hpp). Each step
 // is one committed configuration, and between two of them everything is safe. So the next leader reads from the order and the
-// members what is left to do. A log at level 1 holds no orders: there the operator repeats one that was lost with its leader.
+// members what is left to do.
 // Server ids are 1000 + the log index of the entry that adds them, and each is told to one store alone.
 //
 // A removal or a new vote waits until the files allow it. A recovery does not: it takes no copy away.
@@ -76,7 +76,7 @@ public:
     std::function<status(const raft::configuration&)> change;
     std::function<status(raft::server_id)> catch_up;
     std::function<void(const std::string&, peer::member_assigned)> tell;
-    std::function<status(const member_ordered&)> write;  ///< empty: the log holds no orders yet
+    std::function<status(const member_ordered&)> write;  ///< empty only with a bug that the simulator injects
     std::function<void()> hand_over;
     std::function<std::uint64_t(log_index)> entry_age_ms;
     const standing_orders& orders;

@@ -13,8 +13,7 @@ namespace signet::storage {
 member_changes::leader_view replicator::state::leader_view(steady_ms now) {
   std::function<status(const member_ordered&)> write;
   // With CHANGE_EARLY, waiting for the commit of the order would hide the bug.
-  if (store->level() >= level_of(entry_kind::member_ordered) && !SIGNET_BUG("ORDERS_FORGOTTEN") &&
-      !SIGNET_BUG("CHANGE_EARLY"))
+  if (!SIGNET_BUG("ORDERS_FORGOTTEN") && !SIGNET_BUG("CHANGE_EARLY"))
     write = [this](const member_ordered& what) { return store->propose(member_ordered_entry(what), true).map([](proposal_ticket) {}); };
   return {store->consensus(),
           [this](const std::string& node) {

@@ -40,7 +40,7 @@ struct known_peer {
   std::optional<peer::process_id> process_with_id;  ///< the last one of its processes that had one
   std::optional<peer::position> position;  ///< what it told last over this link
   std::uint32_t reads = 0;                 ///< the highest level of a log that it reads; 0: not told over this link
-  std::optional<peer::vitals> vitals;      ///< what it told last over this link, if it reads level 2…
+  std::optional<peer::vitals> vitals;      ///< what it told last over this link…
   steady_ms vitals_at{};                   ///< …and when
   bool quarantined = false;                ///< what it told is not to be trusted: nothing of it goes to consensus
   steady_ms asked{};                       ///< for its position, by the leader

@@ -348,7 +348,7 @@ steady_ms replicator::next_timeout() const {
     due = std::min(due, s.watch.next_timeout());
   if (s.arriving)
     due = std::min(due, s.arriving->due);
-  if (s.vitals_told && std::any_of(s.known.all().begin(), s.known.all().end(), [](const auto& each) { return each.second.linked && each.second.reads >= 2; }))
+  if (s.vitals_told && std::any_of(s.known.all().begin(), s.known.all().end(), [](const auto& each) { return each.second.linked && each.second.reads != 0; }))
     due = std::min(due, *s.vitals_told + tell_vitals_every_ms);
   for (const auto& [node, each] : s.shipments)
     due = std::min(due, each.shipper ? each.shipper->next_timeout() : steady_ms{value(each.asked) + ask_position_every_ms});

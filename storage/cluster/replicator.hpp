@@ -97,7 +97,7 @@ struct clocks_of_voter {
   wall_ms machine{}, judged{};
 };
 struct voters_clocks {
-  std::size_t all = 1;  ///< this node and the other voters; 1 also while members run an older release, which tells nothing
+  std::size_t all = 1;  ///< this node and the other voters
   std::vector<clocks_of_voter> others;  ///< who was heard of lately
 };
 

@@ -84,7 +84,7 @@ struct position {
   bool operator==(const position&) const = default;
 };
 
-/// How the sender is, once a second, to every linked member that reads level 2.
+/// How the sender is, once a second, to every linked member.
 enum class room : std::uint8_t {
   fine,
   low,     ///< new messages should not come
@@ -113,7 +113,7 @@ struct rolled_back {
   store_id store;  ///< of the receiver, as it told it; a receiver with another one ignores this
   signet::term term_seen{};
   log_index index_seen{};
-  bool knows_another_store = false;  ///< under the same server id, as after a restore; 0.3.0 does not say so
+  bool knows_another_store = false;  ///< under the same server id, as after a restore
   bool operator==(const rolled_back&) const = default;
 };
 

@@ -1,6 +1,5 @@
 #include "storage/views/vouchers.hpp"
 
-#include "storage/views/level.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -34,7 +33,7 @@ std::vector<node_vouched> missing_vouchers(const read_txn& txn, const std::strin
   const wall_ms ends{value(now) + 90 * day_ms}, soon{value(now) + 60 * day_ms};
   const auto cluster = find_cluster(txn);
   std::vector<node_vouched> out;
-  if (!cluster || find_level(txn) < level_of(entry_kind::node_vouched) || read_applied(txn).last_time >= ends)
+  if (!cluster || read_applied(txn).last_time >= ends)
     return out;
   const auto& own = key.public_half();
   if (const auto told = get<table::node_keys>(txn, {self}); !told || told->key != own)

@@ -69,7 +69,7 @@ void model_connection::take(const mqtt::connect& packet) {
 
 void model_connection::take(const mqtt::auth&) {
   mqtt::connack answer;
-  answer.props.add(property_id::maximum_packet_size, cluster_.packet_bytes_max).add_user("offers", "readers");
+  answer.props.add(property_id::maximum_packet_size, cluster_.packet_bytes_max);
   send(answer);
 }
 

@@ -24,7 +24,7 @@ auto repeat_without_leader(const Ask& ask) {
 }
 
 bool has_quorum(const admin::cluster::state& cluster) {
-  const auto is_live_voter = [](const auto& each) { return each.role == "voter" && each.alive.value_or(each.linked); };
+  const auto is_live_voter = [](const auto& each) { return each.role == "voter" && each.alive; };
   const auto voters = std::ranges::count(cluster.members, "voter", &admin::cluster::member::role);
   return !cluster.stale && std::ranges::count_if(cluster.members, is_live_voter) > voters / 2;
 }

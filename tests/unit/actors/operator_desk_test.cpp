@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_node_that_has_just_lost_power_is_not_alive_although_its_l
   const auto state = read_json<admin::cluster::state>(here.must_ask(leader, {{"do", "status"}}));
   for (const auto& each : state.members) {
     BOOST_TEST(each.linked, each.node);
-    BOOST_TEST(each.alive.value_or(true) == (each.node != dead), each.node);
+    BOOST_TEST(each.alive == (each.node != dead), each.node);
   }
   BOOST_TEST(zones_of(state, {}).survives_any == false);
 }

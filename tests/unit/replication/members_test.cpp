@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_pending_removal_survives_a_short_outage_and_not_a_long_on
   for (const bool is_long : {false, true}) {
     replicator_world w(22);
     const auto leader = w.wait_for_leader(), down = w.another(leader);
-    w.run(500);  // until the feature level lets the log hold the removal
+    w.run(500);
     w.kill(down);
     w.run(1'000);
     const auto mistaken = w.another(leader);

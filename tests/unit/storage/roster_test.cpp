@@ -95,7 +95,6 @@ BOOST_AUTO_TEST_CASE(vouchers_are_renewed_for_members_and_end_for_others) {
       apply(node_vouched_entry(each));
     return missing.size();
   };
-  BOOST_TEST(vouch("a", alice, {"b"}) == 0U);
   raise();
   BOOST_TEST(vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) + vouch("a", alice, {"b"}) + vouch("b", bob, {"a"}) ==
              4U);

@@ -30,8 +30,8 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
       print(raw);
     else
       std::cout << harmless(each.actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
-                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "")
-                << (each.state ? "  state " + harmless(*each.state) : "") << "\n";
+                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "") << "  state "
+                << harmless(each.state) << "\n";
   }
   return exit_good;
 }

@@ -62,13 +62,10 @@ int show(const cluster_flags& flags, const common_flags& common) {
     return exit_good;
   }
   const auto leader = status->leader;
+  const auto level = status->level;
   std::cout << "cluster " << status->cluster << "  term " << status->term << "  leader "
             << (leader.empty() ? paint(colour::red, "none") : harmless(leader)) << "  committed "
-            << status->committed_index << " of " << status->last_index;
-  const auto level = status->level;  // 0: asked a node of the first release
-  if (level != 0)
-    std::cout << "  feature level " << level;
-  std::cout << "\n";
+            << status->committed_index << " of " << status->last_index << "  feature level " << level << "\n";
   if (status->joining)
     std::cout << paint(colour::yellow, "  this node is waiting to join; on a node of the cluster, run: signet cluster add NAME --data DATA") << "\n";
   else if (status->stale)
@@ -78,9 +75,9 @@ int show(const cluster_flags& flags, const common_flags& common) {
     const bool linked = each.linked;
     std::cout << "  " << harmless(each.node) << "  id " << each.id << "  " << each.role
               << (each.leader ? ", leader" : "") << "  "
-              << (!linked                      ? paint(colour::red, "not linked")
-                  : each.alive.value_or(linked) ? paint(colour::green, "linked")
-                                                : paint(colour::red, "linked, does not answer"));
+              << (!linked      ? paint(colour::red, "not linked")
+                  : each.alive ? paint(colour::green, "linked")
+                               : paint(colour::red, "linked, does not answer"));
     if (each.lag_entries)
       std::cout << "  lag " << *each.lag_entries;
     if (const auto room = each.room; room == "full")

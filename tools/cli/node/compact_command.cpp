@@ -18,7 +18,7 @@
 namespace signet::cli {
 namespace {
 
-/// Until the feature level rises, the previous release must still be able to open the store.
+/// Stored data: a store of 0.1.0 keeps format 2, which has no row keys, until its feature level rises.
 result<bool> is_upgraded(const storage::rewriting_options& of) {
   return storage::environment::open({.directory = of.data, .read_only = true, .encrypted_by = of.from},
                                     storage::all_tables())
@@ -35,7 +35,7 @@ status compact_at_rest(const std::filesystem::path& data, const common_flags& co
         return is_upgraded(how).and_then([&](bool upgraded) {
           how.adds_row_keys = upgraded;
           if (!upgraded)
-            std::cerr << "signet: not all nodes have run this release yet. Compact again once they have, so that "
+            std::cerr << "signet: this store has not been upgraded yet. Start the cluster and compact again, so that "
                          "deleted contents leave no trace in this store\n";
           return storage::rewrite_store(how);
         });
