@@ -9,7 +9,7 @@
 //   * Nothing leaves that the gate (gate.hpp) does not let pass.
 //   * An idle attached connection holds no buffer and no timer: 1.1 KiB in all, over WebSocket 1.2. TLS adds the 14 KiB
 //     that OpenSSL 3.0 keeps for a connection whose buffers are released (7.6 of them one object), which is theirs.
-//     Measured by tools/bench/idle_connections; the session is not in these figures.
+//     The session is not in these figures.
 //
 // Threads: the public functions of bridge belong to one thread (the node's); links are used from any thread. A bridge
 // that crashes does not exist: its handlers do not throw but for lack of memory, and that stops the node.

@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import sys
 
-# These are compiled against the installed SDK or outside CMake. Each is listed with the file that builds it.
+# These are compiled against the installed SDK, outside CMake or on request. Each is listed with the file that builds it.
 BUILT_ELSEWHERE = {
     "bots/template/greeter.cpp": "bots/template/CMakeLists.txt",
     "bots/template/greeter_test.cpp": "bots/template/CMakeLists.txt",
@@ -16,6 +16,8 @@ BUILT_ELSEWHERE = {
     "tests/system/bots/package/greeter_test.cpp": "tests/system/bots/package/CMakeLists.txt",
     "tests/system/bots/upgrade/transfer.cpp": "tests/system/bots/upgrade/test_suspended.py",
     "tests/system/cpp_client/programs/many_identities/main.cpp": "tests/system/cpp_client/programs/CMakeLists.txt",
+    "tools/bench/alarms.cpp": "tools/bench/CMakeLists.txt",
+    "tools/bench/commit_probe.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/gateway_load.cpp": "tools/bench/gateway",
 }
 
