@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <thread>
+#include <unistd.h>
 
 namespace signet {
 namespace {
@@ -18,7 +19,52 @@ std::vector<char*> null_terminated(std::vector<std::string>& texts) {
   return out;
 }
 
+void pass_descriptors(posix_spawn_file_actions_t& files, const std::vector<passed_descriptor>& descriptors) {
+  int highest = STDERR_FILENO;
+  for (const auto& each : descriptors) {
+    if (each.ours < 0)
+      ::posix_spawn_file_actions_addopen(&files, each.theirs, "/dev/null", O_RDWR, 0);
+    else
+      ::posix_spawn_file_actions_adddup2(&files, each.ours, each.theirs);
+    highest = std::max(highest, each.theirs);
+  }
+  ::posix_spawn_file_actions_addclosefrom_np(&files, highest + 1);
+}
+
+void reset_signals(posix_spawnattr_t& how, bool is_isolated) {
+  sigset_t none, all;
+  sigemptyset(&none);
+  sigfillset(&all);
+  ::posix_spawnattr_setsigmask(&how, &none);
+  ::posix_spawnattr_setsigdefault(&how, &all);
+  ::posix_spawnattr_setpgroup(&how, 0);
+  constexpr short isolated = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP;
+  ::posix_spawnattr_setflags(&how, is_isolated ? isolated : short{POSIX_SPAWN_SETSIGMASK});
+}
+
 } // namespace
+
+result<pid_t> spawn_process(spawn_request request) {
+  std::vector<std::string> assignments;
+  if (request.variables)
+    for (const auto& [name, content] : *request.variables)
+      assignments.emplace_back(name).append("=").append(content);
+  const auto arguments = null_terminated(request.words), variables = null_terminated(assignments);
+  posix_spawn_file_actions_t files;
+  ::posix_spawn_file_actions_init(&files);
+  pass_descriptors(files, request.descriptors);
+  posix_spawnattr_t how;
+  ::posix_spawnattr_init(&how);
+  reset_signals(how, request.is_isolated);
+  pid_t child = 0;
+  const int failure = ::posix_spawnp(&child, request.program.c_str(), &files, &how, arguments.data(),
+                                     request.variables ? variables.data() : environ);
+  ::posix_spawn_file_actions_destroy(&files);
+  ::posix_spawnattr_destroy(&how);
+  if (failure != 0)
+    return fail(failure == ENOENT ? ec::not_found : ec::io, std::strerror(failure));
+  return child;
+}
 
 status child_process::start(const std::string& program, std::vector<std::string> words,
                             const std::map<std::string, std::string>& variables) {
@@ -26,30 +72,15 @@ status child_process::start(const std::string& program, std::vector<std::string>
   output_ = descriptor{::memfd_create("child-output", MFD_CLOEXEC)};
   if (!output_)
     return fail(ec::io, std::string{"cannot create a file for its output: "} + std::strerror(errno));
-  std::vector<std::string> assignments;
-  assignments.reserve(variables.size());
-  for (const auto& [name, content] : variables)
-    assignments.emplace_back(name).append("=").append(content);
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  ::posix_spawn_file_actions_adddup2(&files, output_.get(), STDOUT_FILENO);
-  ::posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-  ::posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-  posix_spawnattr_t how;
-  ::posix_spawnattr_init(&how);
-  sigset_t none;
-  sigemptyset(&none);
-  ::posix_spawnattr_setsigmask(&how, &none);
-  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const int failure = ::posix_spawnp(&child, program.c_str(), &files, &how, null_terminated(words).data(),
-                                     null_terminated(assignments).data());
-  ::posix_spawn_file_actions_destroy(&files);
-  ::posix_spawnattr_destroy(&how);
-  if (failure != 0)
-    return fail(ec::io, "cannot start " + words.front() + ": " + std::strerror(failure));
-  id_ = child;
+  const auto name = words.front();
+  const auto child =
+      spawn_process({.program = program,
+                     .words = std::move(words),
+                     .descriptors = {{-1, STDIN_FILENO}, {output_.get(), STDOUT_FILENO}, {-1, STDERR_FILENO}},
+                     .variables = variables});
+  if (!child)
+    return fail(ec::io, "cannot start " + name + ": " + child.error().context);
+  id_ = *child;
   return {};
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// A program that runs beside this process. Its standard output is collected, and its standard error is discarded.
+// Starts other programs.
 
 #include "messages/errors.hpp"
 #include "messages/util/descriptor.hpp"
@@ -11,6 +11,24 @@
 
 namespace signet {
 
+struct passed_descriptor {
+  int ours = -1; ///< negative: /dev/null
+  int theirs = 0;
+};
+
+struct spawn_request {
+  std::string program{};            ///< searched in PATH unless it has a slash
+  std::vector<std::string> words{}; ///< they begin with its name
+  /// Duplicated in this order. The child also inherits the standard streams that are not among them.
+  std::vector<passed_descriptor> descriptors{};
+  std::optional<std::map<std::string, std::string>> variables{}; ///< absent: those of this process
+  bool is_isolated = false; ///< it gets its own process group, and ignores no signal that this process ignores
+};
+
+/// The child has no blocked signals, and the caller must wait for it. not_found or io: the context is the reason alone.
+result<pid_t> spawn_process(spawn_request request);
+
+/// A program that runs beside this process. Its standard output is collected, and its standard error is discarded.
 class child_process {
 public:
   struct outcome {

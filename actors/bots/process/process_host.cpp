@@ -10,6 +10,7 @@
 #include "actors/bots/sandbox/unpacked_program.hpp"
 #include "actors/bots/process/start_timer.hpp"
 #include "checkpoint_lines.hpp"
+#include "messages/util/child_process.hpp"
 #include "row_lines.hpp"
 #include "signet/turn_json.hpp"
 #include "step_rules.hpp"
@@ -29,7 +30,6 @@
 #include <optional>
 #include <poll.h>
 #include <sched.h>
-#include <spawn.h>
 #include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
@@ -38,8 +38,6 @@
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
-
-extern char** environ;
 
 namespace signet {
 namespace {
@@ -219,37 +217,24 @@ private:
     ::fcntl(channel_.get(), F_SETFL, O_NONBLOCK);
     ::fcntl(said_.get(), F_SETFL, O_NONBLOCK);
 
-    posix_spawn_file_actions_t files;
-    ::posix_spawn_file_actions_init(&files);
-    ::posix_spawn_file_actions_adddup2(&files, its_channel.get(), STDIN_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, its_channel.get(), STDOUT_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, its_said.get(), STDERR_FILENO);
-    ::posix_spawn_file_actions_adddup2(&files, (unpacked_ ? unpacked_->directory() : *program_.file).get(), sandbox_program_fd);
-    ::posix_spawn_file_actions_adddup2(&files, its_started.get(), sandbox_started_fd);
+    std::vector<passed_descriptor> passed{{its_channel.get(), STDIN_FILENO},
+                                          {its_channel.get(), STDOUT_FILENO},
+                                          {its_said.get(), STDERR_FILENO},
+                                          {(unpacked_ ? unpacked_->directory() : *program_.file).get(), sandbox_program_fd},
+                                          {its_started.get(), sandbox_started_fd}};
     if (its_rows)
-      ::posix_spawn_file_actions_adddup2(&files, its_rows.get(), sandbox_rows_fd);
+      passed.push_back({its_rows.get(), sandbox_rows_fd});
     if (its_checkpoints)
-      ::posix_spawn_file_actions_adddup2(&files, its_checkpoints.get(), sandbox_checkpoints_fd);
-    posix_spawnattr_t how;
-    ::posix_spawnattr_init(&how);
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    ::posix_spawnattr_setsigmask(&how, &none);
-    ::posix_spawnattr_setsigdefault(&how, &all);
-    ::posix_spawnattr_setpgroup(&how, 0);
-    ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
+      passed.push_back({its_checkpoints.get(), sandbox_checkpoints_fd});
     auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files,
                                     static_cast<bool>(its_rows), static_cast<bool>(its_checkpoints)});
     words.insert(words.begin(), program_.launcher);
-    std::vector<char*> arguments;
-    for (auto& word : words)
-      arguments.push_back(word.data());
-    arguments.push_back(nullptr);
-    const int rc = ::posix_spawn(&child_, program_.launcher.c_str(), &files, &how, arguments.data(), environ);
-    ::posix_spawn_file_actions_destroy(&files);
-    ::posix_spawnattr_destroy(&how);
-    return rc == 0 ? std::string{} : "it could not be started: " + program_.launcher + ": " + std::strerror(rc);
+    const auto started =
+      spawn_process({.program = program_.launcher, .words = std::move(words), .descriptors = std::move(passed), .is_isolated = true});
+    if (!started)
+      return "it could not be started: " + program_.launcher + ": " + started.error().context;
+    child_ = *started;
+    return {};
   }
 
   std::string describe_end(int status) const {

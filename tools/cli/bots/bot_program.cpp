@@ -6,7 +6,7 @@
 #include "json_fields.hpp"
 #include "messages/entries/entries.hpp"
 #include "signet/turn_json.hpp"
-#include "messages/envelope/saved_text.hpp"
+#include "messages/util/child_process.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/client_library.hpp"
@@ -19,12 +19,9 @@
 #include <iostream>
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sstream>
 #include <sys/wait.h>
 #include <unistd.h>
-
-extern char** environ;
 
 namespace signet::cli {
 namespace {
@@ -109,36 +106,24 @@ result<finished_command> run_command(const std::vector<std::string>& arguments, 
   int output[2];
   if (::pipe2(output, O_CLOEXEC) != 0)
     return fail(ec::io, std::string{"pipe: "} + std::strerror(errno));
-  posix_spawn_file_actions_t files;
-  ::posix_spawn_file_actions_init(&files);
-  if (input >= 0)
-    ::posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-  else
-    ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  ::posix_spawn_file_actions_adddup2(&files, output[1], STDOUT_FILENO);
+  spawn_request request{arguments[0], arguments, {{input, STDIN_FILENO}, {output[1], STDOUT_FILENO}}};
   if (errors >= 0)
-    ::posix_spawn_file_actions_adddup2(&files, errors, STDERR_FILENO);
+    request.descriptors.push_back({errors, STDERR_FILENO});
   if (program >= 0)
-    ::posix_spawn_file_actions_adddup2(&files, program, sandbox_program_fd);
-  std::vector<char*> words;
-  for (const auto& word : arguments)
-    words.push_back(const_cast<char*>(word.c_str()));
-  words.push_back(nullptr);
-  pid_t child = 0;
-  const int failed = ::posix_spawnp(&child, words[0], &files, nullptr, words.data(), environ);
-  ::posix_spawn_file_actions_destroy(&files);
+    request.descriptors.push_back({program, sandbox_program_fd});
+  const auto child = spawn_process(std::move(request));
   ::close(output[1]);
-  if (failed != 0) {
+  if (!child) {
     ::close(output[0]);
-    return fail(failed == ENOENT ? ec::not_found : ec::io, arguments[0] + ": " + std::strerror(failed));
+    return fail(child.error(), arguments[0] + ": " + child.error().context);
   }
   finished_command out;
   const bool ended = read_all(output[0], out.output, std::chrono::steady_clock::now() + std::chrono::seconds(seconds));
   ::close(output[0]);
   if (!ended)
-    ::kill(child, SIGKILL);
+    ::kill(*child, SIGKILL);
   int status = 0;
-  while (::waitpid(child, &status, 0) < 0 && errno == EINTR) {}
+  while (::waitpid(*child, &status, 0) < 0 && errno == EINTR) {}
   if (!ended)
     return fail(ec::unknown_outcome, arguments[0] + " took longer than " + std::to_string(seconds) + " s");
   out.status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
@@ -157,13 +142,15 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
     return tl::make_unexpected(readable.error());
   if (!content || file.extension() != ".py")
     return content;
-  // Python itself reads what a coding line announces.
-  const auto source = std::ranges::count(*content, 0) > 0 ? to_bytes(as_utf8(*content).view()) : *content;
+  const auto& source = *content;
   const auto imports = [&](std::string_view how) {
     return as_text(source).substr(0, how.size() + 3).find(how) != std::string_view::npos || as_text(source).find("\n" + std::string{how}) != std::string_view::npos;
   };
   if (!imports("import signet_bot") && !imports("from signet_bot") && as_text(*content).starts_with("#!"))
     return content;
+  // Python itself reads what a coding line announces, but no source with a zero byte.
+  if (std::ranges::count(source, 0) > 0)
+    return fail(ec::configuration, file.string() + " is not UTF-8 text; save it as UTF-8");
   return package_python_script(source, file.filename());
 }
 

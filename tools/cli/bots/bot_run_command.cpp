@@ -3,6 +3,7 @@
 #include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/admin/admin_server.hpp"
 #include "messages/admin/settings.hpp"
+#include "messages/util/child_process.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
 #include "tools/cli/bots/bot_deploy_command.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
@@ -15,13 +16,10 @@
 #include <cstdlib>
 #include <iostream>
 #include <nlohmann/json.hpp>
-#include <spawn.h>
 #include <sstream>
 #include <sys/wait.h>
 #include <thread>
 #include <unistd.h>
-
-extern char** environ;
 
 namespace signet::cli {
 namespace {
@@ -67,19 +65,10 @@ result<pid_t> start_node(const run_flags& flags) {
   if (is_ready(data))
     return 0;
   const auto self = fs::read_symlink("/proc/self/exe").string(), port = std::to_string(flags.mqtt);
-  std::vector<std::string> words{self, "dev", "--no-echo", "--data", flags.data, "--mqtt", port, "--ws", "0"};
-  const auto arguments = exec_pointers(words);
-  posix_spawnattr_t how;
-  ::posix_spawnattr_init(&how);
-  sigset_t none;
-  sigemptyset(&none);
-  ::posix_spawnattr_setsigmask(&how, &none);
-  ::posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK);
-  pid_t child = 0;
-  const int rc = ::posix_spawn(&child, self.c_str(), nullptr, &how, arguments.data(), environ);
-  ::posix_spawnattr_destroy(&how);
-  if (rc != 0)
-    return fail(ec::io, self + ": " + std::strerror(rc));
+  const auto started = spawn_process({self, {self, "dev", "--no-echo", "--data", flags.data, "--mqtt", port, "--ws", "0"}});
+  if (!started)
+    return fail(ec::io, self + ": " + started.error().context);
+  const pid_t child = *started;
   for (int tries = 0; tries < 200; ++tries, std::this_thread::sleep_for(50ms)) {
     if (is_ready(data))
       return child;
