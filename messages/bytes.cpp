@@ -1,94 +1,41 @@
 #include "messages/bytes.hpp"
 
-#include <array>
+#include <algorithm>
+#include <sodium.h>
 
 namespace signet {
 
 std::string to_hex(bytes_view raw) {
-  static constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  out.reserve(raw.size() * 2);
-  for (auto byte : raw) {
-    out.push_back(digits[byte >> 4]);
-    out.push_back(digits[byte & 15]);
-  }
+  std::string out(2 * raw.size(), '\0');
+  sodium_bin2hex(out.data(), out.size() + 1, raw.data(), raw.size());
   return out;
 }
 
-namespace {
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9')
-    return c - '0';
-  if (c >= 'a' && c <= 'f')
-    return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F')
-    return c - 'A' + 10;
-  return -1;
-}
-
-constexpr std::string_view base64url_alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-constexpr std::array<int, 256> base64url_values = [] {
-  std::array<int, 256> values{};
-  values.fill(-1);
-  for (std::size_t i = 0; i < base64url_alphabet.size(); ++i)
-    values[static_cast<unsigned char>(base64url_alphabet[i])] = static_cast<int>(i);
-  return values;
-}();
-} // namespace
-
 std::optional<bytes> from_hex(std::string_view text) {
-  if (text.size() % 2 != 0)
+  if (text.empty()) // libsodium takes no null pointer
+    return bytes{};
+  bytes out((text.size() + 1) / 2);
+  if (sodium_hex2bin(out.data(), out.size(), text.data(), text.size(), nullptr, nullptr, nullptr) != 0)
     return std::nullopt;
-  bytes out;
-  out.reserve(text.size() / 2);
-  for (std::size_t i = 0; i < text.size(); i += 2) {
-    int high = hex_digit(text[i]), low = hex_digit(text[i + 1]);
-    if (high < 0 || low < 0)
-      return std::nullopt;
-    out.push_back(static_cast<std::uint8_t>(high << 4 | low));
-  }
   return out;
 }
 
 std::string to_base64url(bytes_view raw) {
-  std::string out;
-  out.reserve((raw.size() * 4 + 2) / 3);
-  std::uint32_t window = 0;
-  int bits = 0;
-  for (auto byte : raw) {
-    window = window << 8 | byte;
-    bits += 8;
-    while (bits >= 6) {
-      bits -= 6;
-      out.push_back(base64url_alphabet[window >> bits & 63]);
-    }
-  }
-  if (bits > 0)
-    out.push_back(base64url_alphabet[window << (6 - bits) & 63]);
+  constexpr int variant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
+  std::string out(sodium_base64_encoded_len(raw.size(), variant) - 1, '\0');
+  sodium_bin2base64(out.data(), out.size() + 1, raw.data(), raw.size(), variant);
   return out;
 }
 
 std::optional<bytes> from_base64url(std::string_view text) {
-  if (text.size() % 4 == 1)
+  if (text.empty()) // as above
+    return bytes{};
+  // Where char is signed, libsodium 1.0.18 decodes every byte above 127 as "_".
+  if (text.size() % 4 == 1 || std::ranges::any_of(as_bytes(text), [](std::uint8_t c) { return c > 127; }))
     return std::nullopt;
-  bytes out;
-  out.reserve(text.size() * 3 / 4);
-  std::uint32_t window = 0;
-  int bits = 0;
-  for (char c : text) {
-    int value = base64url_values[static_cast<unsigned char>(c)];
-    if (value < 0)
-      return std::nullopt;
-    window = window << 6 | static_cast<std::uint32_t>(value);
-    bits += 6;
-    if (bits >= 8) {
-      bits -= 8;
-      out.push_back(static_cast<std::uint8_t>(window >> bits));
-    }
-  }
-  // One byte string has one text form: bits that carry nothing must be zero.
-  if (bits > 0 && (window & ((1U << bits) - 1)) != 0)
+  bytes out(text.size() * 3 / 4);
+  if (sodium_base642bin(out.data(), out.size(), text.data(), text.size(), nullptr, nullptr, nullptr,
+                        sodium_base64_VARIANT_URLSAFE_NO_PADDING) != 0)
     return std::nullopt;
   return out;
 }

@@ -2,6 +2,7 @@
 
 #include "actors/links/peering.hpp"
 #include "actors/listeners/client_listeners.hpp"
+#include "storage/setup/renamed_keys.hpp"
 
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
@@ -41,7 +42,7 @@ std::vector<std::string> keys_that_differ(const node_settings& before, const nod
 std::vector<admin::settings::entry> setting_entries(const node_settings& settings) {
   std::vector<admin::settings::entry> out;
   for (const auto& each : list_settings(settings))
-    out.push_back({.key = each.path, .value = {each.value}, .source = each.source});
+    out.push_back({.key = former_key_name(each.path), .value = {each.value}, .source = each.source});
   return out;
 }
 
@@ -86,10 +87,12 @@ result<admin::settings::reloaded> live_settings::reload() {
   }
   const auto before = std::exchange(now_, std::move(next));
   apply_node_table(*written);
-  const auto changed = keys_that_differ(before, now_), need_restart = keys_that_differ(now_, *written);
+  const auto changed = keys_that_differ(before, now_);
+  auto need_restart = keys_that_differ(now_, *written);
   spdlog::set_level(spdlog::level::from_str(now_.log_level));
   spdlog::log(need_restart.empty() ? spdlog::level::info : spdlog::level::warn, "reloaded changed={} need_restart={}",
               fmt::join(changed, ","), fmt::join(need_restart, ","));
+  std::ranges::transform(need_restart, need_restart.begin(), former_key_name); // no renamed key is reloaded
   return admin::settings::reloaded{.changed = changed, .need_restart = need_restart};
 }
 

@@ -1,6 +1,7 @@
 #include "actors/bridge/websocket.hpp"
 
 #include "actors/bridge/host_names.hpp"
+#include "messages/util/base64.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
@@ -21,21 +22,13 @@ namespace {
 namespace beast = boost::beast;
 namespace http = beast::http;
 
-std::string base64(bytes_view raw) {
-  std::string out(4 * ((raw.size() + 2) / 3) + 1, '\0');
-  auto* into = reinterpret_cast<unsigned char*>(out.data());
-  const auto size = EVP_EncodeBlock(into, raw.data(), static_cast<int>(raw.size()));
-  out.resize(static_cast<std::size_t>(size));
-  return out;
-}
-
 /// RFC 6455, 4.2.2: base64 of SHA-1 over the key and a fixed text. Proves nothing but that we speak WebSocket.
 std::string accept_value(std::string_view key) {
   const auto text = std::string{key} + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
   std::array<std::uint8_t, EVP_MAX_MD_SIZE> hash{};
   unsigned size = 0;
   EVP_Digest(text.data(), text.size(), hash.data(), &size, EVP_sha1(), nullptr);
-  return base64({hash.data(), size});
+  return to_base64({hash.data(), size});
 }
 
 /// 16 bytes in base64.

@@ -1,7 +1,8 @@
 # signet_bytes: all that the SDK has of messages/.
 add_library(signet_bytes STATIC ${PROJECT_SOURCE_DIR}/messages/bytes.cpp)
 target_include_directories(signet_bytes PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-target_link_libraries(signet_bytes PRIVATE $<BUILD_INTERFACE:signet_flags>)
+target_link_libraries(signet_bytes PRIVATE $<BUILD_INTERFACE:signet_flags>
+  PUBLIC $<IF:$<BOOL:$<TARGET_PROPERTY:SIGNET_ONE_FILE>>,BotArchives::BotArchives,Sodium::Sodium>)
 target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.

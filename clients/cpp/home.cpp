@@ -126,7 +126,9 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
 }
 
 result<bytes> read_saved_text(const fs::path& file, std::size_t bytes_max) {
-  return read_file(file, 2 * bytes_max).map([](const bytes& saved) { return to_bytes(as_utf8(saved).view()); });
+  return read_file(file, bytes_max).and_then([&](const bytes& saved) {
+    return read_utf8_text(saved, file.string()).map([](std::string_view text) { return to_bytes(as_bytes(text)); });
+  });
 }
 
 home home::find(const std::string& flag) {
@@ -526,6 +528,8 @@ result<home::lock> home::lock_json_file(const std::string& name) const {
     return lock_file(directory_ / "lock");
   });
   const auto raw = read_saved_text(directory_ / name, json_file_bytes_max);
+  if (held && !raw && raw.error().code == ec::configuration)
+    return tl::make_unexpected(raw.error());
   if (held && (raw ? !parse_json(as_text(*raw)).is_object() : raw.error().code != ec::not_found))
     return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");
   return held;

@@ -144,7 +144,7 @@ private:
 status check_same_user(const std::filesystem::path& path);
 /// Whole files: temporary file, fsync, rename, fsync of the directory.
 status write_file(const std::filesystem::path& file, bytes_view content, bool replace);
-/// Like read_file, for text that a person has saved: as UTF-8. It guesses the encoding, so it is not for secrets.
+/// Like read_file, for text that a person has saved, without a byte order mark. configuration: it is not UTF-8.
 result<bytes> read_saved_text(const std::filesystem::path& file, std::size_t bytes_max);
 
 } // namespace signet::client_core

@@ -2,6 +2,7 @@
 
 #include "messages/envelope/labels.hpp"
 #include "messages/seams.hpp"
+#include "messages/util/base64.hpp"
 
 namespace signet::gateway {
 namespace {
@@ -69,21 +70,6 @@ std::optional<bytes> webhook_signing_key(const account_settings& of) {
 digest keyed_hash(const account_config& account, std::string_view purpose,
                   std::initializer_list<std::string_view> parts) {
   return hash_under(account.secret, purpose, parts);
-}
-
-std::string to_base64(bytes_view raw) {
-  auto out = to_base64url(raw);
-  std::ranges::replace(out, '-', '+');
-  std::ranges::replace(out, '_', '/');
-  out.resize((out.size() + 3) / 4 * 4, '=');
-  return out;
-}
-
-std::optional<bytes> from_base64(std::string_view text) {
-  std::string plain{text.substr(0, text.find_last_not_of('=') + 1)};
-  std::ranges::replace(plain, '+', '-');
-  std::ranges::replace(plain, '/', '_');
-  return from_base64url(plain);
 }
 
 } // namespace signet::gateway

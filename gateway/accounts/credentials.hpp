@@ -28,8 +28,4 @@ std::optional<bytes> webhook_signing_key(const account_settings& of);
 digest keyed_hash(const account_config& account, std::string_view purpose,
                   std::initializer_list<std::string_view> parts);
 
-/// RFC 4648 section 4, with padding.
-std::string to_base64(bytes_view raw);
-std::optional<bytes> from_base64(std::string_view text);
-
 } // namespace signet::gateway

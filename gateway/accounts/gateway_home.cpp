@@ -70,8 +70,10 @@ result<account_config_ptr> gateway_home::load(const std::string& name) const {
   if (std::error_code absent; saved && !std::filesystem::exists(directory() / "identities" / name / "v1", absent))
     return fail(ec::configuration, account_file(name).string() + " has no identity; restore the directory identities/" +
                                        name + ", or delete the file and run: signet gateway add " + name);
-  auto out = saved.and_then([&](const secret_bytes& text) {
-    return parse_account(name, as_text(as_utf8(text.view()).view())).map_error([&](error problem) {
+  const auto text = saved.and_then(
+      [&](const secret_bytes& content) { return read_utf8_text(content.view(), account_file(name).string()); });
+  auto out = text.and_then([&](std::string_view json) {
+    return parse_account(name, json).map_error([&](error problem) {
       problem.context = account_file(name).string() + ": " + problem.context;
       return problem;
     });

@@ -86,7 +86,7 @@ void prepare_accounts(const gateway_home& into, const std::map<account_id, std::
     if (!file.starts_with("accounts/"))
       continue;
     const auto name = fs::path{file}.stem().string();
-    const auto account = parse_account(name, as_text(as_utf8(from_base64url(content).value()).view()));
+    const auto account = parse_account(name, as_text(without_utf8_mark(from_base64url(content).value())));
     if (account && into.is_removed(**account))
       outcome.removed.push_back(name);
     else if (account)

@@ -2,6 +2,7 @@
 
 #include "gateway/accounts/credentials.hpp"
 #include "messages/entries/turn_span.hpp"
+#include "messages/util/base64.hpp"
 #include "messages/util/json_input.hpp"
 
 namespace signet::gateway {

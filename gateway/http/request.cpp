@@ -1,6 +1,7 @@
 #include "gateway/http/request.hpp"
 
 #include "gateway/accounts/credentials.hpp"
+#include "messages/util/base64.hpp"
 #include "net/download_rules.hpp"
 
 #include <charconv>

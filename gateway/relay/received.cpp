@@ -4,6 +4,7 @@
 #include "messages/envelope/data_key.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "messages/seams.hpp"
+#include "messages/util/base64.hpp"
 #include "messages/util/hooks.hpp"
 #include "messages/util/safe_file_name.hpp"
 

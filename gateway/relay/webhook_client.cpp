@@ -2,6 +2,7 @@
 
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/accounts/webhook_target.hpp"
+#include "messages/util/base64.hpp"
 #include "net/curl.hpp"
 
 #include <mutex>

@@ -3,11 +3,36 @@
 #include "messages/envelope/saved_text.hpp"
 
 #include <algorithm>
+#include <uninorm.h>
+#include <unistr.h>
 
 namespace signet {
 namespace {
 
 constexpr std::string_view key_mark = "signet-key-v1";
+constexpr std::size_t passphrase_bytes_max = 1'024;
+
+/// In Unicode's form NFC. What is not UTF-8 stays as it is.
+secret_bytes with_composed_accents(bytes_view words) {
+  secret_bytes room{3 * words.size() + 1}; // NFC never takes more
+  auto size = room.view().size();
+  const bool good =
+      ::u8_check(words.data(), words.size()) == nullptr &&
+      ::u8_normalize(UNINORM_NFC, words.data(), words.size(), room.span().data(), &size) == room.span().data();
+  return secret_bytes::copy_of(good ? room.view().first(size) : words);
+}
+
+/// Stored data: 0.1.0 has taken these bytes of any file for the passphrase.
+bytes_view raw_first_line(bytes_view saved) {
+  return saved.first(std::min({as_text(saved).find('\n'), saved.size(), passphrase_bytes_max}));
+}
+
+/// Stored data: 0.2.0 to 0.4.0 have taken this text of any file for the passphrase or the key. They converted UTF-16
+/// and Windows-1252 first, so a copy of such a file in UTF-8 gives the same text.
+secret_bytes trimmed_first_line(bytes_view saved) {
+  const auto line = without_utf8_mark(raw_first_line(saved));
+  return with_composed_accents(line.first(as_text(line).find_last_not_of(" \t\r") + 1));
+}
 
 std::string_view without_indent(std::string_view line) {
   return line.substr(std::min(line.size(), line.find_first_not_of(" \t")));
@@ -48,10 +73,7 @@ result<operator_key> read_key_line(const std::vector<std::string_view>& lines) {
   return key ? std::move(key) : fail(ec::configuration, "has a key that is truncated or modified");
 }
 
-result<operator_key> read_passphrase_line(bytes_view saved, const std::vector<std::string_view>& lines) {
-  if (!is_utf8_text(saved))
-    return fail(ec::configuration,
-                "is not UTF-8 text (if it holds a passphrase, the same words saved as UTF-8 give the same key)");
+result<operator_key> read_passphrase_line(const std::vector<std::string_view>& lines) {
   if (lines.empty())
     return fail(ec::configuration, "is empty");
   if (lines.size() > 1)
@@ -70,8 +92,10 @@ result<operator_key> read_passphrase_line(bytes_view saved, const std::vector<st
 result<operator_key> read_certain_key(bytes_view saved) {
   if (saved.size() > key_file_bytes_max)
     return fail(ec::configuration, "has more than " + std::to_string(key_file_bytes_max) + " bytes");
+  if (!is_utf8_text(saved))
+    return fail(ec::configuration, "is not UTF-8 text");
   const auto lines = filled_lines_of(saved);
-  return std::ranges::any_of(lines, is_key_line) ? read_key_line(lines) : read_passphrase_line(saved, lines);
+  return std::ranges::any_of(lines, is_key_line) ? read_key_line(lines) : read_passphrase_line(lines);
 }
 
 std::string explain_unclear_file(const std::string& name, const std::string& problem) {
@@ -79,6 +103,14 @@ std::string explain_unclear_file(const std::string& name, const std::string& pro
          ". It encrypts nothing new, but its first line still opens what it has encrypted, so keep it unchanged for "
          "that. Next: create a key with signet encryption new-key FILE, and use that file; for an encrypted store, run "
          "signet encryption change-key";
+}
+
+std::string explain_other_encoding(const std::string& name, const std::string& problem) {
+  return name + " " + problem +
+         ". It encrypts nothing new, but keep it unchanged for what it still opens. Next: copy it, save it as UTF-8, "
+         "and use the copy; the same words saved as UTF-8 give the same key. "
+         "For UTF-16, run: iconv -f UTF-16 -t UTF-8 FILE. "
+         "For Windows-1252 or random bytes, run: head -n 1 FILE | iconv -f WINDOWS-1252 -t UTF-8";
 }
 
 std::string explain_misread_key(const std::string& name) {
@@ -92,11 +124,12 @@ std::string explain_misread_key(const std::string& name) {
 
 result<operator_key> operator_key_in(bytes_view saved, const std::string& name,
                                      const std::function<void(const std::string&)>& warn) {
-  const auto spellings = first_line_spellings(saved);
-  const auto first_line = spellings.front().view();
+  const auto trimmed = trimmed_first_line(saved);
+  const auto first_line = trimmed.view();
   auto key = read_certain_key(saved);
   if (!key) {
-    const auto why = explain_unclear_file(name, key.error().context);
+    const auto explain = is_utf8_text(saved) ? explain_unclear_file : explain_other_encoding;
+    const auto why = explain(name, key.error().context);
     key = operator_key::from_text(first_line);
     if (!key)
       return fail(key.error(), name + ": " + key.error().context);
@@ -105,8 +138,8 @@ result<operator_key> operator_key_in(bytes_view saved, const std::string& name,
   } else if (key->is_key_file() && !as_text(first_line).starts_with(key_mark)) {
     key->on_outdated_lock([=] { warn(explain_misread_key(name)); });
   }
-  for (const auto& each : spellings)
-    key->also_try(each.view());
+  key->also_try(first_line);
+  key->also_try(raw_first_line(saved));
   return key;
 }
 

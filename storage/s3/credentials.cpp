@@ -27,9 +27,10 @@ result<variables> read_profile(const std::string& file, const std::string& profi
     return fail(ec::configuration,
                 "cannot read the credentials file " + file + ": " +
                     (saved.error().code == ec::not_found ? "No such file or directory" : saved.error().context));
-  if (!is_utf8_text(*saved))
-    return fail(ec::malformed, "the credentials file " + file + " is not UTF-8 text; save it as UTF-8");
-  return parse_profile(with_unix_line_ends(as_text(without_utf8_mark(*saved))), profile);
+  const auto text = read_utf8_text(*saved, "the credentials file " + file);
+  if (!text)
+    return fail(ec::malformed, text.error().context);
+  return parse_profile(with_unix_line_ends(*text), profile);
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "storage/s3/signature.hpp"
 
 #include "messages/envelope/hmac.hpp"
+#include "messages/util/base64.hpp"
 
 #include <ctime>
 #include <openssl/evp.h>
@@ -37,9 +38,8 @@ std::string sha256_hex(bytes_view content) {
 
 std::string md5_base64(bytes_view content) {
   std::array<std::uint8_t, 16> sum{};
-  std::array<std::uint8_t, 25> text{};
   EVP_Digest(content.data(), content.size(), sum.data(), nullptr, EVP_md5(), nullptr);
-  return {text.begin(), text.begin() + EVP_EncodeBlock(text.data(), sum.data(), sum.size())};
+  return to_base64(sum);
 }
 
 std::string compact_time(wall_ms time) {

@@ -8,6 +8,7 @@
 #include "messages/util/typed_values.hpp"
 #include "net/http_grants.hpp"
 #include "storage/setup/bucket_variables.hpp"
+#include "storage/setup/renamed_keys.hpp"
 #include "storage/setup/settings_advice.hpp"
 #include "storage/setup/toml_depth.hpp"
 
@@ -33,25 +34,6 @@ struct binding {
   std::int64_t min = 0, max = 0;
   std::string source{};  ///< of what was assigned last
 };
-
-/// Released keys that have a standard name too. The released name stays the `path`, because JSON answers contain it.
-constexpr std::pair<std::string_view, std::string_view> standard_names[] = {
-  {"sessions.parked_s", "sessions.disconnected_ttl_s"},
-  {"sessions.parked_max", "sessions.disconnected_max"},
-  {"storage.unnamed_file_s", "storage.upload_ttl_s"},
-  {"storage.heal_every_s", "storage.repair_min_interval_s"},
-  {"storage.look_through_every_s", "storage.scrub_interval_s"},
-};
-
-/// A copy of the binding that assigns the same value, but reports errors under the standard name.
-binding with_standard_name(binding key) {
-  key.path = standard_name_of(key.path);
-  return key;
-}
-
-std::string set_twice(const std::string& standard, const std::string& released) {
-  return standard + " and " + released + " are two names for the same setting; remove " + released;
-}
 
 constexpr std::int64_t day_s = 86'400;
 
@@ -87,8 +69,8 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"sessions.reusable_tokens", &life.reusable_tokens},
     {"sessions.reusable_token_s", &life.reusable_token_s, 10, 12 * 3'600},
     {"sessions.keep_alive_s", &life.keep_alive_s, 10, 300},
-    {"sessions.parked_s", &life.parked_s, 0, 30 * day_s},
-    {"sessions.parked_max", &life.parked_max, 0, 1'000'000},
+    {"sessions.disconnected_ttl_s", &life.parked_s, 0, 30 * day_s},
+    {"sessions.disconnected_max", &life.parked_max, 0, 1'000'000},
     {"limits.connections", &limits.connections, 1, 1'000'000},
     {"limits.unauthenticated_per_address", &limits.unauthenticated_per_address, 1, 100'000},
     {"limits.unauthenticated_loopback", &limits.unauthenticated_loopback, 1, 100'000},
@@ -107,9 +89,9 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"storage.free_bytes_min", &s.storage.free_bytes_min, 0, 1LL << 40},
     {"storage.free_percent_min", &s.storage.free_percent_min, 0, 50},
     {"storage.file_bytes_max", &s.storage.file_bytes_max, 0, std::int64_t{2} << 30},
-    {"storage.unnamed_file_s", &s.storage.unnamed_file_s, 1, std::int64_t{30} * 86'400},
-    {"storage.heal_every_s", &s.storage.heal_every_s, 0, 365 * day_s},
-    {"storage.look_through_every_s", &s.storage.look_through_every_s, 0, 365 * day_s},
+    {"storage.upload_ttl_s", &s.storage.unnamed_file_s, 1, std::int64_t{30} * 86'400},
+    {"storage.repair_min_interval_s", &s.storage.heal_every_s, 0, 365 * day_s},
+    {"storage.scrub_interval_s", &s.storage.look_through_every_s, 0, 365 * day_s},
     {"storage.key_file", &s.storage.key_file},
     {"backup.location", &s.backup.location},
     {"backup.interval_s", &s.backup.interval_s, 1, 365 * day_s},
@@ -365,15 +347,15 @@ void take_environment(std::vector<binding>& keys, const std::map<std::string, st
                       std::vector<std::string>& problems) {
   std::vector<std::string> known;
   for (auto& key : keys) {
-    const auto released = variable_of(key.path), standard = variable_of(standard_name_of(key.path));
-    known.insert(known.end(), {standard, released});
-    if (standard != released && environment.contains(standard) && environment.contains(released))
-      problems.push_back(set_twice(standard, released));
-    auto written = environment.contains(standard) ? with_standard_name(key) : key;
-    if (auto found = environment.find(variable_of(written.path)); found != environment.end())
-      if (auto problem = assign_text(written, found->second); !problem.empty())
+    const auto variable = variable_of(key.path), former = variable_of(former_key_name(key.path));
+    known.push_back(variable);
+    if (former != variable && environment.contains(former)) {
+      known.push_back(former);
+      problems.push_back(former + " has been renamed; set " + variable + " instead");
+    }
+    if (auto found = environment.find(variable); found != environment.end())
+      if (auto problem = assign_text(key, found->second); !problem.empty())
         problems.push_back(found->first + ": " + problem);
-    key.source = written.source;
   }
   // A variable that names a section, but none of its keys, is a mistake like an unknown key of the file. Others, like
   // SIGNET_HOME, are not ours to judge.
@@ -409,19 +391,16 @@ void take_table(const toml::table& table, const std::string& prefix, std::vector
   std::vector<std::string> known;
   for (const auto& key : keys)
     if (key.path.starts_with(prefix + "."))
-      known.push_back(standard_name_of(key.path).substr(prefix.size() + 1));
+      known.push_back(key.path.substr(prefix.size() + 1));
   for (auto&& [name, value] : table) {
     const std::string path = prefix + "." + std::string(name.str());
-    auto found = std::find_if(keys.begin(), keys.end(), [&](const binding& key) {
-      return key.path == path || standard_name_of(key.path) == path;
-    });
-    if (found != keys.end()) {
-      if (path != found->path && table.contains(found->path.substr(prefix.size() + 1)))
-        problems.push_back(where(value) + set_twice(path, found->path));
-      auto written = path == found->path ? *found : with_standard_name(*found);
-      if (auto problem = assign(written, value); !problem.empty())
+    if (const auto found = std::ranges::find(keys, path, &binding::path); found != keys.end()) {
+      if (auto problem = assign(*found, value); !problem.empty())
         problems.push_back(where(value) + problem);
-      found->source = written.source;
+      continue;
+    }
+    if (const auto current = current_key_name(path); current != path) {
+      problems.push_back(where(value) + path + " has been renamed; set " + current + " instead");
       continue;
     }
     auto meant = closest(name.str(), known);
@@ -465,13 +444,6 @@ void take_node(const toml::table& table, const node_line& line, std::vector<bind
 }
 
 } // namespace
-
-std::string standard_name_of(const std::string& path) {
-  for (const auto& [released, standard] : standard_names)
-    if (path == released)
-      return std::string{standard};
-  return path;
-}
 
 std::string variable_of(const std::string& path) {
   std::string out = "SIGNET_";
@@ -556,7 +528,7 @@ std::vector<settings_key> settings_keys() {
   std::string data = defaults.data.string();
   std::vector<settings_key> out;
   for (const auto& key : bind(defaults, data))
-    out.push_back({standard_name_of(key.path), type_of(key.where), text_of(key.where), key.min, key.max, key.path});
+    out.push_back({key.path, type_of(key.where), text_of(key.where), key.min, key.max});
   return out;
 }
 
@@ -699,7 +671,7 @@ result<std::string> read_settings_text(const std::filesystem::path& file) {
   text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
   if (!in.eof())
     return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; specify a cluster.conf file");
-  return with_unix_line_ends(as_text(as_utf8(as_bytes(text)).view()));
+  return read_utf8_text(as_bytes(text), file.string()).map(with_unix_line_ends);
 }
 
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment) {

@@ -159,10 +159,7 @@ struct settings_key {
   std::string type;        ///< "text", "number", "yes/no", "list"
   std::string default_text;
   std::int64_t min = 0, max = 0;  ///< numbers
-  std::string released_path{};    ///< differs from `path` if the key has an older name, which is accepted too
 };
-/// The documented name of a key, given the name under which it was released.
-std::string standard_name_of(const std::string& path);
 std::vector<settings_key> settings_keys();
 
 struct setting {
@@ -182,7 +179,7 @@ std::string variable_of(const std::string& path);
 /// Every mistake of the file is reported, one a line, each with what to do about it.
 result<node_settings> load_settings(const std::filesystem::path& file, const std::string& name,
                                     const std::map<std::string, std::string>& environment);
-/// As UTF-8 with LF, however it was saved.
+/// The file must be UTF-8. Its lines are returned with LF.
 result<std::string> read_settings_text(const std::filesystem::path& file);
 /// The same over text; `origin` names it in errors.
 result<node_settings> parse_settings(std::string_view text, std::string_view origin, const std::string& name,

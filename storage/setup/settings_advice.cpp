@@ -42,9 +42,7 @@ std::vector<std::string> bare_lines(std::string_view text, std::size_t last) {
 
 std::string advice_on_value(const std::string& key, std::string written) {
   const auto keys = settings_keys();
-  const auto known = std::ranges::find_if(keys, [&](const auto& each) {
-    return each.path.ends_with("." + key) || each.released_path.ends_with("." + key);
-  });
+  const auto known = std::ranges::find_if(keys, [&](const auto& each) { return each.path.ends_with("." + key); });
   const auto type = known != keys.end() ? known->type : key == "founder" ? "yes/no" : "text";
   if (type == "number")
     return key + " takes a whole number without a unit, such as: " + key + " = " + known->default_text;

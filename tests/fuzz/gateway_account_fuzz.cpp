@@ -5,6 +5,7 @@
 #include "gateway/accounts/topic_rules.hpp"
 #include "gateway/relay/received.hpp"
 #include "messages/mqtt/topics.hpp"
+#include "messages/util/base64.hpp"
 #include "tests/fuzz/must.hpp"
 
 namespace {

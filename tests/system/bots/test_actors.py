@@ -67,7 +67,7 @@ class OneNode(Juggling):
             self.assertIn("10 turns, 0 differ", self.shown("replay", "--bot", bot, "--actor", "box/a"))
             self.assertIn("15 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
         changed = self.node.directory / "changed.py"
-        changed.write_text(PROGRAMS[bot].read_text().replace("{key}=", "{key}:"), "utf-16", newline="\r\n")
+        changed.write_text(PROGRAMS[bot].read_text().replace("{key}=", "{key}:"), "utf-8-sig", newline="\r\n")
         self.assertIn(
             "the change is in its code", self.shown("replay", "--bot", bot, "--actor", "box/a", "--program", changed)
         )

@@ -22,19 +22,21 @@ class DeviceFile(MqttTest):
         return {each["name"]: each for each in self.gateway.command("gateway", "list")}
 
     def test_files_work_as_spreadsheets_save_them(self):
-        forms = ("utf-8-sig", ",", "\r\n"), ("cp1252", ";", "\r\n"), ("utf-16", "\t", "\r\n"), ("utf-8", ",", "\r")
-        for encoding, separator, end in forms:
+        refused = self.add("Name\nküche\n".encode("cp1252"), check=False)
+        self.assertIn("devices.csv is not UTF-8 text; save it as UTF-8", refused.stderr)
+        forms = ("\ufeff", ",", "\r\n"), ("", ";", "\r\n"), ("", "\t", "\r\n"), ("", ",", "\r")
+        for number, (mark, separator, end) in enumerate(forms):
             rows = (
-                "Name|Room|Send|At most once",
-                f'{encoding}\xa0|"a ""big"", old; hall"|"küche/#=bob\nb=bob"|TRUE',
+                mark + "Name|Room|Send|At most once",
+                f'form-{number}\xa0|"a ""big"", old; hall"|"küche/#=bob\nb=bob"|TRUE',
                 "|||",
             )
-            done = self.add(end.join(rows).replace("|", separator).encode(encoding), "--allow", "bob", "--json")
+            done = self.add(end.join(rows).replace("|", separator).encode(), "--allow", "bob", "--json")
             self.assertIn('"Room" is not a setting', done.stderr)
             account = Account(**lines(done)[0])
             self.connect(account).publish("küche/licht", b"on")
             self.assertEqual(self.typed_bodies_from(account), [("küche/licht", b"on")])
-            self.assertTrue(self.settings()[encoding]["at_most_once"])
+            self.assertTrue(self.settings()[f"form-{number}"]["at_most_once"])
 
     def test_a_cell_overrides_the_preset(self):
         self.add(b"name,preset,at-most-once\nusual,tasmota,\ncareful,tasmota,FALSE\n", "--allow", "bob")

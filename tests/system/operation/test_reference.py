@@ -74,7 +74,14 @@ class Reference(unittest.TestCase, Workspace):
         shown = self.signet("config", "show", SOURCE / "cluster.conf", "--json").stdout.splitlines()
         keys = {json.loads(line)["key"].replace("node-1", "NAME") for line in shown}
         self.assertIn("listen.mqtt", keys)
-        self.assertEqual(keys - names(self.pages["configuration"]), set())
+        former_names = {  # JSON has kept them
+            "sessions.parked_s",
+            "sessions.parked_max",
+            "storage.unnamed_file_s",
+            "storage.heal_every_s",
+            "storage.look_through_every_s",
+        }
+        self.assertEqual(keys - names(self.pages["configuration"]), former_names)
         self.assertEqual([key for key, _, description in rows(self.pages["configuration"]) if not description], [])
 
     def test_every_metric_is_described(self):

@@ -30,6 +30,7 @@ MISTAKES = {
     "[sessions]\nidle_s = 1.5": "1.5 days are 129600",
     "[sessions]\nidle_s = 1.5 days": "whole number without a unit",
     '[cluster]\nid =\u00a0""': "no-break space",
+    "[storage]\nheal_every_s = 1": "set storage.repair_min_interval_s instead",
     '[log]\nlevel = "INFO"': 'info, warn, error, not "INFO"',
     "[node]\necho_bot = yes": "echo_bot = true",
     "[nodes.münchen]": "ue for ü",
@@ -39,14 +40,11 @@ MISTAKES = {
 
 def as_saved(text):
     windows = text.replace("\n", "\r\n")
-    return [
-        text.encode(),
-        windows.encode(),
-        windows.encode("utf-8-sig"),
-        windows.encode("utf-16"),
-        windows.encode("utf-16-be"),
-        windows.encode("cp1252"),
-    ]
+    return [text.encode(), windows.encode(), windows.encode("utf-8-sig")]
+
+
+def in_other_encodings(text):
+    return [text.encode(encoding) for encoding in ("utf-16", "utf-16-be", "cp1252")]
 
 
 class Files(unittest.TestCase):
@@ -66,6 +64,9 @@ class Files(unittest.TestCase):
                 self.file.write_text(text + "\n")
                 self.assertIn(advice, self.refused("config", "check", self.file))
                 self.assertIn(advice, self.refused("node", "--config", self.file))
+        for saved in in_other_encodings('[node]\nzone = "Köln"\n'):
+            self.file.write_bytes(saved)
+            self.assertIn("file is not UTF-8 text; save it as UTF-8", self.refused("config", "check", self.file))
         self.assertIn("is a directory", self.refused("node", "init", "--config", self.node.directory))
         self.assertIn("whole number", self.refused("monitor", "grant", "x", "--days", "1.5"))
         for amount in ("10.000", "1,5GB", "0", "-1", "nan"):
@@ -96,11 +97,14 @@ class Files(unittest.TestCase):
 
     def test_the_same_words_open_it_whoever_saved_them(self):
         words = "Grüße vom Pferd\n"
-        self.file.write_bytes(as_saved(words)[3])
+        self.file.write_bytes(in_other_encodings(words)[0])
         backup = "backup", "backups", "--data", self.node.data, "--passphrase-file", self.file
         self.assertIn("saved as UTF-8 give the same key", self.refused(*backup))
         self.file.write_bytes(as_saved(words)[2])
         self.node.signet(*backup)
+        self.file.write_bytes(in_other_encodings(words)[2])
+        restore = "restore", "backups", "--data", "trial", "--new-keys", "--passphrase-file", self.file
+        self.assertIn("saved as UTF-8 give the same key", self.refused(*restore))
         for i, saved in enumerate(as_saved(words) + [unicodedata.normalize("NFD", words).replace("\n", " ").encode()]):
             self.file.write_bytes(saved)
             self.node.signet("restore", "backups", "--data", f"trial-{i}", "--new-keys", "--passphrase-file", self.file)
@@ -110,7 +114,7 @@ class Files(unittest.TestCase):
         for words, limit in (
             (("backup", "new.backup", *data, "--passphrase-file", "/dev/zero"), "16384 bytes"),
             (("bot", "config", "echo", *data, "--secret", "key=@/dev/zero"), "65536 bytes"),
-            (("gateway", "add", "--csv", "/dev/zero"), "67108864 bytes"),
+            (("gateway", "add", "--csv", "/dev/zero"), "33554432 bytes"),
             (("gateway", "run", "--mqtts", "0", "--certificate", "/dev/zero", "--key", self.file), "16 MiB"),
         ):
             self.assertIn(limit, self.node.signet(*words, check=False).stderr)

@@ -36,7 +36,7 @@ class Deletions(Operating):
     def test_expiry_and_listed_erasures_are_applied_before_the_first_read(self):
         (a,) = self.found("a")
         self.send("alice", "bob", "stays")
-        self.send("alice", "bob", "--expires", "4s", "expires")
+        self.send("alice", "bob", "--ttl", "4s", "expires")
         unsent = self.send("alice", "bob", "unsent")
         self.send("him", "bob", "erased")
         self.send("bob", "alice", "emptied")
@@ -52,7 +52,7 @@ class Deletions(Operating):
         wait_for("expiry", lambda: "expires" not in self.inbox("bob"))
         a.stop()
         listed = self.here / "erasures.json"
-        listed.write_bytes(self.try_order("retention", "erasures").stdout.replace("\n", "\r\n").encode("utf-16"))
+        listed.write_bytes(self.try_order("retention", "erasures").stdout.replace("\n", "\r\n").encode("utf-8-sig"))
 
         self.assertIn("no erasure list was given", self.restore(self.here / "old").stderr)
         restored = self.restore(self.here / "old", "--erasures", listed, "--json")
@@ -182,7 +182,7 @@ class Deletions(Operating):
 
     def test_the_wrong_clock_of_one_restored_node_deletes_nothing_and_does_not_keep_it_from_serving(self):
         a, b, c = self.found("abc")
-        self.send("alice", "bob", "--expires", "100d", "unexpired")
+        self.send("alice", "bob", "--ttl", "100d", "unexpired")
         self.order("backup", self.here / "old")
         ahead = with_clock("+400d")
         for is_corrected in True, False:
@@ -200,7 +200,7 @@ class Deletions(Operating):
 
     def test_a_restored_node_whose_clock_is_behind_serves_nothing_until_a_majority_of_the_clocks_agrees(self):
         a, b, c = self.found("abc")
-        self.send("alice", "bob", "--expires", "5d", "expired")
+        self.send("alice", "bob", "--ttl", "5d", "expired")
         self.order("backup", self.here / "old")
         for self.node in c, b, a:
             self.node.command_prefix = self.cluster.command_prefix = with_clock("-30d" if self.node is a else "+20d")

@@ -64,22 +64,21 @@ class OneNode(Operating):
         self.assertEqual((sender.finish(), len(sender.printed())), (0, 3))
         self.assertEqual(self.inbox("bob"), ["one", "two", "three", "four"])
 
-    def test_an_encoding_holds_for_the_whole_stream(self) -> None:
-        lines = ["é\u0a0a", "\ufeffb"]  # in UTF-16, both bytes of U+0A0A look like a line feed
-        for encoding, mark in (("utf-8", ""), ("utf-16-le", "\ufeff"), ("utf-16-be", "\ufeff")):
-            sender = RunningCommand(self, self.nodes, *SEND_LINES)
-            first, second = f"{mark}{lines[0]}\r\n".encode(encoding), f"{lines[1]}\r\n".encode(encoding)
-            sender.write(first + second[:1])
-            sender.printed(1)
-            sender.write(second[1:])
-            self.assertEqual(sender.finish(), 0, encoding)
+    def test_only_the_first_line_has_a_byte_order_mark_and_all_are_utf8(self) -> None:
+        lines = ["é", "\ufeffb"]
+        sender = RunningCommand(self, self.nodes, *SEND_LINES)
+        first, second = f"\ufeff{lines[0]}\r\n".encode(), f"{lines[1]}\r\n".encode()
+        sender.write(first + second[:1])
+        sender.printed(1)
+        sender.write(second[1:])
+        self.assertEqual(sender.finish(), 0)
         sender = RunningCommand(self, self.nodes, *SEND_LINES)
         for count, line in enumerate(("é\n".encode(), b"ascii\n", "é\n".encode("cp1252")), 1):
             sender.write(line)
             sender.printed(count)
         self.assertEqual(sender.finish(), 73)
         self.assertIn("Nothing after line 2 was sent", sender.errors.read_text())
-        self.assertEqual(self.inbox("bob"), lines * 3 + ["é", "ascii"])
+        self.assertEqual(self.inbox("bob"), lines + ["é", "ascii"])
 
     def test_input_that_is_not_accepted_is_a_failure(self) -> None:
         def send(text: str, *words: str) -> subprocess.CompletedProcess[str]:

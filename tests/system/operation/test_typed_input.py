@@ -52,14 +52,14 @@ class TypedInput(unittest.TestCase):
         self.signet("member", "invite", "--word", "", "--data", self.node.data).check_returncode()
 
     def test_seconds_may_have_three_decimals_and_days_may_not(self):
-        self.signet("send", "--as", "bob", "--to", "alice", "--patience", "30.250", "text").check_returncode()
+        self.signet("send", "--as", "bob", "--to", "alice", "--timeout", "30.250", "text").check_returncode()
         self.assertIn("ambiguous", self.refusal("member", "invite", "--days", "1.095", "--data", self.node.data))
 
     def test_arguments_are_checked_before_a_file_is_uploaded(self):
         photo = self.home / "photo"
         photo.write_bytes(b"x" * 1000)
-        said = self.refusal("send", "--as", "alice", "--to", "bob", "--file", photo, "--expires", "soon")
-        self.assertIn("--expires", said)
+        said = self.refusal("send", "--as", "alice", "--to", "bob", "--file", photo, "--ttl", "soon")
+        self.assertIn("--ttl", said)
         self.assertEqual(list(pathlib.Path(self.node.data).glob("files/*")), [])
 
     def test_a_mistyped_command_gets_a_suggestion(self):
@@ -80,13 +80,11 @@ class TypedInput(unittest.TestCase):
     def test_lines_arrive_the_same_however_they_were_saved(self):
         send = ("send", "--as", "alice", "--to", "bob", "--lines")
         saved = [
-            f"é€{end}b{end}".encode(encoding)
-            for encoding in ("utf-8", "utf-8-sig", "utf-16", "cp1252")
-            for end in ("\n", "\r\n", "\r")
+            f"é€{end}b{end}".encode(encoding) for encoding in ("utf-8", "utf-8-sig") for end in ("\n", "\r\n", "\r")
         ]
-        self.assertIn("mixes UTF-8", self.refusal(*send, stdin="é\n".encode() + "é\n".encode("cp1252")))
-        for broken in ("a\n".encode("utf-32"), "a\n".encode("utf-16") + b"b", b"\xff\xfe\x01\xd8a\x00", b"\x81\x40\n"):
-            self.assertIn("encoding", self.refusal(*send, stdin=broken), broken)
+        for encoding in ("utf-16", "utf-16-be", "cp1252"):
+            self.assertIn("save it as UTF-8", self.refusal(*send, stdin="a\né\n".encode(encoding)), encoding)
+        self.assertIn("save it as UTF-8", self.refusal(*send, "--type", "json", stdin="{}\n".encode("utf-16")))
         for each in saved:
             self.signet(*send, stdin=each).check_returncode()
         inbox = self.signet("inbox", "--as", "bob", "--json", "--limit", 2 * len(saved), "--wait", 60).stdout
@@ -95,7 +93,7 @@ class TypedInput(unittest.TestCase):
 
     def test_the_configuration_may_have_any_line_end(self):
         file = self.home / "cluster.conf"
-        for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        for encoding in ("utf-8", "utf-8-sig"):
             for end in ("\n", "\r\n", "\r"):
                 file.write_bytes(f'# comment{end}[log]{end}level = "warn"{end}'.encode(encoding))
                 self.assertIn(b'log.level = "warn"', self.signet("config", "show", file).stdout, (encoding, end))

@@ -31,10 +31,21 @@ bool opens(const std::string& locked_with, const std::string& file) {
 
 BOOST_AUTO_TEST_SUITE(saved_text)
 
-BOOST_AUTO_TEST_CASE(what_a_file_has_locked_byte_for_byte_opens_with_it_and_with_its_words) {
-  BOOST_TEST(opens("gr\xFC\xDF dich \r\n", "gr\xFC\xDF dich \r\n"));
-  BOOST_TEST(opens("long words\r\n", "long words"));
-  BOOST_TEST(opens("\xFF\xFEw\0o\0r\0d\0s\0\r\0\n\0"s, "words\n"));
+BOOST_AUTO_TEST_CASE(what_a_file_has_locked_byte_for_byte_opens_with_it) {
+  for (const auto& file : {"gr\xFC\xDF dich \r\n"s, "long words\r\n"s, "\xFF\xFEw\0o\0r\0d\0s\0\r\0\n\0"s})
+    BOOST_TEST(opens(file, file));
+}
+
+BOOST_AUTO_TEST_CASE(what_a_converted_file_has_locked_opens_with_a_copy_in_utf8) {
+  const auto lock = lock_with_line("grüß dich"); // what 0.2.0 to 0.4.0 have made of each of these files
+  for (const auto& file :
+       {"gr\xFC\xDF dich\r\n"s, "\xFF\xFEg\0r\0\xFC\0\xDF\0 \0d\0i\0c\0h\0\r\0\n\0"s, "gr\xFC\xDF dich\n" + key_line}) {
+    const auto opened = key_of_file(file).unlock(lock);
+    BOOST_REQUIRE(!opened);
+    BOOST_TEST(opened.error().context.find("the same words saved as UTF-8 give the same key") != std::string::npos);
+  }
+  for (const auto& copy : {"\xEF\xBB\xBFgrüß dich\r\n"s, "gru\u0308ß dich \n" + key_line})
+    BOOST_TEST(key_of_file(copy).unlock(lock).has_value());
 }
 
 BOOST_AUTO_TEST_CASE(a_key_file_stays_one_when_an_editor_saves_it) {
@@ -46,7 +57,7 @@ BOOST_AUTO_TEST_CASE(a_key_file_stays_one_when_an_editor_saves_it) {
 
 BOOST_AUTO_TEST_CASE(a_key_is_found_among_comments_and_blanks) {
   for (const auto& file : {"# Backup key\n" + key_line, "\r\n; a\r\n// b\r\n\t " + key_line + " \r\n\r\n",
-                           "# gr\xFC\xDF\r" + key_line + "\r", "# " + other_key_line + "\n" + key_line + "  # new\n",
+                           "# grüß\r" + key_line + "\r", "# " + other_key_line + "\n" + key_line + "  # new\n",
                            "# Backup key\n\xEF\xBB\xBF" + key_line, key_line + "\nmade in May\n"}) {
     const auto lock = key_of_file(file).lock(data_key::generate(system_random()), system_random());
     BOOST_TEST((lock && key_of_file(key_line).unlock(*lock)), file);

@@ -4,6 +4,7 @@
 #include "gateway/store/store_check.hpp"
 #include "gateway/store/stored_accounts.hpp"
 #include "messages/mqtt/topics.hpp"
+#include "messages/util/base64.hpp"
 #include "tools/cli/gateway/gateway_commands.hpp"
 
 #include <iostream>
@@ -73,7 +74,7 @@ status check_gateway_store(const inspection_flags& flags, const common_flags& co
 void print_refused(const std::string& account, const gateway::refused_publish& what, const common_flags& common) {
   const auto& packet = what.message->packet;
   const bool is_text = mqtt::is_utf8(as_text(packet.payload));
-  const auto payload = is_text ? std::string{as_text(packet.payload)} : gateway::to_base64(packet.payload);
+  const auto payload = is_text ? std::string{as_text(packet.payload)} : to_base64(packet.payload);
   if (common.json)
     return print({{"account", account},
                   {"time_ms", value(what.time)},

@@ -13,7 +13,7 @@
 namespace signet::cli {
 namespace {
 
-/// Lines that are read whole: more than the largest batch takes in UTF-16.
+/// Lines that are read whole: more than the largest batch takes.
 constexpr std::size_t whole_lines_bytes_max = 4 << 20;
 /// All repetitions are in memory at once.
 constexpr std::size_t repeated_bytes_max = 1 << 30;
@@ -71,9 +71,9 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
   const auto input = input_of(flags);
   if (!input)
     return tl::make_unexpected(input.error());
-  const auto once = flags.lines ? lines_of(*input, flags.type == "text") : std::vector{*input};
+  const auto once = flags.lines ? line_splitter{flags.type == "text"}.split(*input) : std::vector{*input};
   if (!once)
-    return fail(once.error(), once.error().context + ". Nothing was sent");
+    return tl::make_unexpected(once.error());
   if (const auto count_max = repeated_bytes_max / (input->size() + (once->size() + 1) * sizeof(std::string));
       flags.count > count_max)
     return fail(ec::too_large,
@@ -92,7 +92,7 @@ result<std::vector<unsigned_message>> messages_of(const message_flags& flags, st
     return fail(ec::configuration, "--reply-to takes a link (64 hexadecimal digits), not \"" + flags.reply_to + "\"");
   const auto ttl_s = read_span(flags.expires);
   if (!ttl_s)
-    return fail(ec::configuration, "--ttl (--expires): " + ttl_s.error().context);
+    return fail(ec::configuration, "--ttl: " + ttl_s.error().context);
   std::vector<unsigned_message> out;
   for (const auto& text : texts) {
     out.push_back(

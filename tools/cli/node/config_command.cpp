@@ -2,6 +2,7 @@
 #include "actors/admin/live_settings.hpp"
 #include "actors/bridge/stream.hpp"
 #include "messages/util/json_input.hpp"
+#include "storage/setup/renamed_keys.hpp"
 #include "storage/setup/settings_advice.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/commands.hpp"
@@ -65,7 +66,7 @@ int show_config(const config_flags& flags, const common_flags& common) {
     std::ranges::for_each(all->raw, print);
   else
     for (const auto& each : *all)
-      std::cout << std::left << std::setw(56) << harmless(standard_name_of(each.key) + " = " + each.value.text)
+      std::cout << std::left << std::setw(56) << harmless(current_key_name(each.key) + " = " + each.value.text)
                 << paint(colour::dim, " # " + each.source) << "\n";
   return exit_good;
 }
@@ -89,7 +90,7 @@ int reload_config(const config_flags& flags, const common_flags& common) {
   for (const auto& key : done->changed)
     std::cout << "  applied: " << key << "\n";
   for (const auto& key : done->need_restart)
-    std::cout << paint(colour::yellow, "  needs a restart: ") << key << "\n";
+    std::cout << paint(colour::yellow, "  needs a restart: ") << current_key_name(key) << "\n";
   return exit_good;
 }
 

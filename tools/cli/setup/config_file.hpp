@@ -15,7 +15,7 @@ result<std::string> with_link_key(const std::string& config, const std::string& 
 
 /// The cluster.id in this file. Empty if there is none, or no file.
 std::string cluster_of_config(const std::filesystem::path& file);
-/// Fails if the file describes another cluster.
+/// Fails if the file describes another cluster, or might because it cannot be read.
 status check_config_replaceable(const std::filesystem::path& file, const std::string& cluster);
 /// Atomic. A file without a cluster.id, such as that of the package, is kept as FILE.orig.
 status write_config(const std::filesystem::path& file, const std::string& text);

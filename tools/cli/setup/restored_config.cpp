@@ -2,6 +2,7 @@
 
 #include "actors/links/blocking_socket.hpp"
 #include "messages/envelope/labels.hpp"
+#include "storage/setup/renamed_keys.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/setup/config_file.hpp"
 #include "tools/cli/setup/key_exchange.hpp"
@@ -85,7 +86,7 @@ result<node_settings> restore_config(const restore_flags& flags, const backup_so
   const auto& manifest = from.backup.manifest();
   const auto cluster = manifest.cluster.hex();
   const auto name = flags.node.empty() && manifest.members.size() == 1 ? manifest.members.front().address : flags.node;
-  const auto& saved = from.record->config;
+  const auto saved = with_current_key_names(from.record->config);
   const auto text = cluster_of_config(flags.config) == cluster ? read_settings_text(flags.config)
                     : saved.find(cluster) != saved.npos        ? saved
                                                                : with_setting(saved, "cluster", "id", cluster);
