@@ -333,9 +333,20 @@ std::vector<admin::problem> problems_of(const admin::node_status& status) {
     out.notice("new entries are not sealed",
                "check the leader's log; if it shows seal_refused, stop that node and run signet verify");
   judge_bots(status, out);
-  if (status.tree)
-    judge_tree(status.tree->children, {}, out);
+  judge_tree(supervised_services(status), {}, out);
   return out.take();
+}
+
+std::vector<admin::supervised_child> supervised_services(const admin::node_status& status) {
+  std::vector<admin::supervised_child> out;
+  if (!status.supervision)
+    return out;
+  for (const auto& child : status.supervision->children)
+    if (child.id == "bots" || child.children.empty())
+      out.push_back(child);
+    else
+      out.insert(out.end(), child.children.begin(), child.children.end());
+  return out;
 }
 
 } // namespace signet

@@ -21,4 +21,7 @@ readiness readiness_of(const admin::node_status& status);
 /// Parts that are missing in the status (an actor did not answer) are a problem of their own.
 std::vector<admin::problem> problems_of(const admin::node_status& status);
 
+/// The services of a node, as problems and metrics name them: without the branches `background` and `clients`.
+std::vector<admin::supervised_child> supervised_services(const admin::node_status& status);
+
 } // namespace signet

@@ -1,5 +1,7 @@
 #include "actors/admin/metrics.hpp"
 
+#include "actors/admin/health.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
@@ -269,9 +271,8 @@ void add_process(page& out, const admin::node_status& status) {
     out.add("process_open_fds", "Open file descriptors", gauge, process->open_fds);
     out.add("process_start_time_seconds", "Start time of the process, in seconds since the Unix epoch", gauge, process->start_time_s);
   }
-  if (status.tree)
-    for (const auto& child : status.tree->children)
-      out.add("signet_child_restarts_total", "Restarts of a supervised service, by service", counter, child.restarts, "child", child.id);
+  for (const auto& child : supervised_services(status))
+    out.add("signet_child_restarts_total", "Restarts of a supervised service, by service", counter, child.restarts, "child", child.id);
 }
 } // namespace
 

@@ -81,16 +81,6 @@ admin::store_status store_status(const running_node& at) {
   return out;
 }
 
-/// The field `tree` and the metric of restarts list every service directly under the root, as the first releases did.
-supervision::supervisor_report without_branches(supervision::supervisor_report report) {
-  for (auto& child : std::exchange(report.children, {}))
-    if (child.id == "bots" || child.children.empty())
-      report.children.push_back(std::move(child));
-    else
-      std::ranges::move(child.children, std::back_inserter(report.children));
-  return report;
-}
-
 std::vector<admin::supervised_child> children_status(const std::vector<supervision::child_report>& children) {
   std::vector<admin::supervised_child> out;
   for (const auto& child : children)
@@ -129,7 +119,6 @@ void add_supervision(const running_node& at, admin::node_status& out) {
       .receive(
           [&](const supervision::supervisor_report& report) {
             out.supervision = tree_status(report);
-            out.tree = tree_status(without_branches(report));
             add_loads(out.supervision->children, out);
           },
           [](const caf::error&) {});

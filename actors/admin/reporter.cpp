@@ -25,7 +25,7 @@ constexpr std::string_view shown_parts[] = {
   "/fan-out", "/cursors", "/senders", "/senders/messages", "/senders/refused_batches", "/sessions", "/security",
   "/replica", "/replica/members", "/replica/commit_seconds", "/replica/sync_seconds", "/replica/turn_entries",
   "/cluster_members", "/links", "/links/peers", "/links/refused",
-  "/tree", "/tree/children", "/supervision", "/supervision/children", "/bots", "/bots/here",
+  "/supervision", "/supervision/children", "/bots", "/bots/here",
   "/bots/here/cluster", "/bots/here/cluster/nodes",
   "/damage", "/healed", "/pushes", "/long_readers", "/retention/leftovers", "/replica/beginning_waits_for",
 };
@@ -38,7 +38,6 @@ constexpr std::string_view shown_texts[] = {
   "/replica/members/node", "/replica/members/role", "/cluster_members/node", "/cluster_members/role",
   "/replica/beginning_waits_for/node", "/replica/beginning_waits_for/why",
   "/links/peers/node", "/links/peers/state", "/clock/others/node",
-  "/tree/strategy", "/tree/children/id", "/tree/children/kind", "/tree/children/state",
   "/supervision/strategy", "/supervision/children/id", "/supervision/children/kind", "/supervision/children/state",
   "/bots/name", "/bots/here/phase", "/bots/here/host", "/bots/here/last_cause",  // last_cause is in words of this node alone
   "/bots/here/cluster/leader", "/bots/here/cluster/host", "/bots/here/cluster/last_cause", "/bots/here/cluster/nodes/node",

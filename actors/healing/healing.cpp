@@ -77,8 +77,7 @@ std::string why_too_early(const node_settings& settings) {
       now_s - *last / 1'000 >= static_cast<std::uint64_t>(settings.storage.heal_every_s))
     return {};
   return "it was replaced " + std::to_string((now_s - *last / 1'000) / 60) +
-         " minutes ago, and storage.repair_min_interval_s (heal_every_s) is " +
-         std::to_string(settings.storage.heal_every_s) +
+         " minutes ago, and storage.repair_min_interval_s is " + std::to_string(settings.storage.heal_every_s) +
          ". Next: replace the disk, then run signet recover --config FILE --name " + settings.name;
 }
 

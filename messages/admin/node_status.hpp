@@ -142,7 +142,6 @@ struct node_status {
   std::optional<admin::clock::state> clock{};
   std::optional<process_status> process{};
   std::optional<supervision_tree> supervision{};
-  std::optional<supervision_tree> tree{}; ///< every service directly under the root, as in the first releases
   std::vector<bot_overview> bots{};
   counters rows{}, security_events{};
   std::optional<seals_status> seals{};
@@ -159,8 +158,8 @@ struct node_status {
   bool backup_verification_failed{};
   SIGNET_JSON_FIELDS(node, zone, version, cluster, node_key, time_ms, encrypted, stopping, joining, ready, listening,
                      restore_waits_for, problems, replica, cluster_members, services, links, connections, certificate,
-                     clock, process, supervision, tree, bots, rows, security_events, seals, backup, backup_overdue_s,
-                     store, retention, long_readers, damage, healed, looked_through, pushes, recovery_record_overdue_s,
+                     clock, process, supervision, bots, rows, security_events, seals, backup, backup_overdue_s, store,
+                     retention, long_readers, damage, healed, looked_through, pushes, recovery_record_overdue_s,
                      backup_verification_failed)
 };
 

@@ -152,7 +152,7 @@ class Cluster(harness.Cluster):
         self.settings = {
             "node": {"echo_bot": echo}, "limits": harness.LIMITS_FOR_LOAD,
             "storage": {"free_bytes_min": 16 << 20, "map_bytes": 16 << 30,
-                        **({"heal_every_s": 1, "look_through_every_s": 1} if healing else {})}, **(settings or {})}
+                        **({"repair_min_interval_s": 1, "scrub_interval_s": 1} if healing else {})}, **(settings or {})}
         self.nodes = self.members      # one list with two names
         self.made = 0                  # nodes, gone ones too
         self.links = Links(proxy_seed) if proxy_seed is not None else None

@@ -337,7 +337,7 @@ function take(status) {
   draw_path(status);
   draw_nodes(status);
   draw_bots(status);
-  draw_tree($('tree'), get(status, 'supervision.children') ?? get(status, 'tree.children') ?? []);
+  draw_tree($('tree'), get(status, 'supervision.children') ?? []);
   draw_events(status);
   draw_machine(status);
 }

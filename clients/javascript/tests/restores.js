@@ -18,7 +18,7 @@ export async function start(t, settings) {
     node,
     open,
     errors,
-    backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, '--clear', ...flags]),
+    backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, '--plaintext', ...flags]),
     async restore({ withErasures = false } = {}) {
       await node.kill()
       const list = node.path('erasures')

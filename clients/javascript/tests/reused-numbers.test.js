@@ -24,7 +24,7 @@ test('the messages between two restores are reported, whether the lane is shorte
   await send([1, 1, 1, 1])
   backUp()
   await send([2, 2, 2, 2])
-  node.signet(['backup', node.path('newer'), '--data', node.path('data'), '--clear'])
+  node.signet(['backup', node.path('newer'), '--data', node.path('data'), '--plaintext'])
   await restore()
   assert.deepEqual(await send([0, 1, 2, 3]), ['none', '2 to 3', '2 to 3', '2 to 3'])
   renameSync(node.path('newer'), node.path('backup'))

@@ -48,7 +48,7 @@ class Posts(Operating):
 
     def test_expiry(self):
         for _ in range(20):  # more than one copy in each entry that logs them
-            self.ask("him", "Say", "--expires", "8s", text="a short life")
+            self.ask("him", "Say", "--ttl", "8s", text="a short life")
         wait_for("the posts", lambda: "a short life" in self.history())
         wait_for("their expiry", lambda: self.posts("alice") == ["stays"] and "a short life" not in self.history())
         self.must_be_gone("a short life")

@@ -214,7 +214,7 @@ class Faults(BucketCase):
                 self.assert_refused(done, 73, why)
                 self.assertNotIn("hidden", done.stdout + done.stderr)
         self.assert_refused(self.try_order("backup", self.location), 73, "give --passphrase-file")
-        self.assert_refused(self.try_order("backup", self.location, "--clear"), 73, "do not give --plaintext")
+        self.assert_refused(self.try_order("backup", self.location, "--plaintext"), 73, "do not give --plaintext")
         self.assert_refused(self.try_order("archive", self.location), 73, "give --passphrase-file")
         self.assert_refused(self.try_verify("s3://absent/site"), 73, "create the bucket")
         self.assert_refused(self.try_verify(), 1, "cannot find a backup")

@@ -43,7 +43,7 @@ class Deployed(Operating):
         threading.Thread(target=forward, args=(listener, behind.link_listener), daemon=True).start()
 
     def test_they_repair_compact_and_claim_no_synchronised_clock(self):
-        a, b, c = self.found("abc", self.prepare, look_through_every_s=1)
+        a, b, c = self.found("abc", self.prepare, scrub_interval_s=1)
         self.assertEqual([each.status()["clock"]["synchronised"] for each in (a, b, c)], [False] * 3)
         content = self.send_file("alice", "bob")
         b.stop()

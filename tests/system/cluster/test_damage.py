@@ -13,7 +13,7 @@ class BesideALogRecord(unittest.TestCase):
     """On a page of LMDB a row begins with: length of the value (4 bytes), flags (2), length of the key (2), key (10)."""
 
     def heals(self, flips):
-        with Cluster("abc", {"storage": {"heal_every_s": 1}}) as cluster:
+        with Cluster("abc", {"storage": {"repair_min_interval_s": 1}}) as cluster:
             for index, byte, bit in flips:
                 cluster.wait_until_all_follow()
                 member = cluster.followers()[0]

@@ -21,7 +21,7 @@ class Space(Operating):
         self.send("alice", "bob", "stays")
         staying = self.waiting_bytes("bob")
         self.send_file("him", "bob")
-        self.send("alice", "bob", "--expires", "2s", "--count", 3, "expires")
+        self.send("alice", "bob", "--ttl", "2s", "--count", 3, "expires")
         self.talk("erase", "--as", "alice", "--index", self.send("alice", "bob", "unsent")["index"])
         self.order("member", "erase", "him")
         wait_for("the quota is released", lambda: self.waiting_bytes("bob") == staying and not whole_files(a))

@@ -164,8 +164,8 @@ class OneNode(Talking):
 
     def test_a_message_ends_also_before_a_bot_has_seen_it(self):
         self.order("bot", "pause", "echo")
-        self.send("alice", "echo", MARK, "--expires", "1s")
-        self.send("alice", "echo", "lasts", "--expires", "1h")
+        self.send("alice", "echo", MARK, "--ttl", "1s")
+        self.send("alice", "echo", "lasts", "--ttl", "1h")
         wait_for("its end", lambda: stored(self.node)[0].get("gone"))
         self.order("bot", "resume", "echo")
         wait_for("the bot goes on", lambda: "lasts" in self.inbox("alice"))
@@ -237,7 +237,7 @@ class OneNode(Talking):
         self.assertEqual([killed.exists(), running.exists()], [False, True])
 
     def test_after_a_reboot_into_next_week_expiry_waits_for_the_operator(self):
-        self.send("alice", "bob", "waits", "--expires", "1d")
+        self.send("alice", "bob", "waits", "--ttl", "1d")
         self.node.stop()
         clock, usual = self.node.data / "clock", self.node.environment()
         clock.write_text("another-boot " + clock.read_text().partition(" ")[2])

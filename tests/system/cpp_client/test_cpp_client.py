@@ -260,7 +260,7 @@ class ConfiguredNode(ClientTest):
         self.assertEqual(first_words(bob.answer()), bodies)
 
     def test_each_queued_message_gets_its_own_final_receipt(self) -> None:
-        node = self.enterContext(Node({"storage.unnamed_file_s": 5}))
+        node = self.enterContext(Node({"storage.upload_ttl_s": 5}))
         alice, bob = self.start(node, "alice"), self.start(node, "bob")
         node.signet("member", "quota", "--messages-per-day", 2, "--data", node.data)
         self.assertEqual(first_words(alice.ask("send", bob.id, "a", "b", "c")), ["accepted", "accepted", "queued"])

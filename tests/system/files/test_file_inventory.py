@@ -22,7 +22,7 @@ class Copies(Operating):
         return {each["node"]: each["verified"] for each in said["nodes"]}
 
     def test_the_scrub_replaces_damage_that_nobody_reads(self):
-        a, b, c = self.found("abc", look_through_every_s=1)
+        a, b, c = self.found("abc", scrub_interval_s=1)
         self.send_file("alice", "bob")
         for node, at in (b, 20_000), (c, 90_000):
             flip(whole_files(node)[0], at)
@@ -32,7 +32,7 @@ class Copies(Operating):
             each.verify()
 
     def test_a_node_that_has_lost_its_keys_fetches_its_files_again(self):
-        a, b, c = self.found("abc", look_through_every_s=0)
+        a, b, c = self.found("abc", scrub_interval_s=0)
         content = self.send_file("alice", "bob")
         c.stop()
         shutil.rmtree(c.data / "keys")
@@ -49,7 +49,7 @@ class Copies(Operating):
         self.assertEqual(self.saved("bob"), [content])
 
     def test_a_removal_waits_for_files_and_the_operator_can_accept_a_named_loss(self):
-        a, b, c = self.found("abc", look_through_every_s=0)
+        a, b, c = self.found("abc", scrub_interval_s=0)
         self.send_file("alice", "bob")
         name = whole_files(a)[0].name
         c.stop()
@@ -73,7 +73,7 @@ class Copies(Operating):
         self.assertEqual((read.returncode, json.loads(read.stdout)["file"]["problem"]), (1, "not_found"))
 
     def test_a_copy_that_an_operator_puts_back_is_served_and_fetched(self):
-        nodes = self.found("abc", look_through_every_s=0)
+        nodes = self.found("abc", scrub_interval_s=0)
         content = self.send_file("alice", "bob")
         wait_for("all copies", lambda: all(whole_files(each) for each in nodes))
         path = whole_files(nodes[0])[0]
@@ -86,7 +86,7 @@ class Copies(Operating):
         self.assertEqual(self.saved("bob"), [content])
 
     def test_a_removal_goes_on_when_the_copies_are_there(self):
-        a, b, c = self.found("abc", look_through_every_s=0)
+        a, b, c = self.found("abc", scrub_interval_s=0)
         content = self.send_file("alice", "bob")
         for each in a, b:
             flip(whole_files(each)[0], 50_000)

@@ -62,7 +62,7 @@ class OneNode(Filing):
         )
 
     def test_files_go_unnamed_by_erasure_and_by_retention(self):
-        alice, bob = self.start(unnamed_file_s=5)
+        alice, bob = self.start(upload_ttl_s=5)
         hers, his, half = self.sent_file(alice, alice), self.sent_file(bob, alice), self.file_of(alice, 40_000)
         self.file_of(alice, 9).upload(alice)
         half.begin(alice), half.put(alice, 0, 3)

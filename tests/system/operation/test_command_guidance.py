@@ -57,13 +57,12 @@ class Guidance(unittest.TestCase):
         labels = "permalink sent sent size today today size inbox inbox size unread size status"
         self.assertEqual(" ".join(header.split()), labels)
 
-    def test_ttl_is_an_alias_of_expires(self):
-        for flag in ("--ttl", "--expires"):
-            self.node.signet("send", "--as", "alice", "--to", "alice", flag, "7d", "text", "--node", self.node.url)
+    def test_a_ttl_is_shown_as_an_expiry(self):
+        self.node.signet("send", "--as", "alice", "--to", "alice", "--ttl", "7d", "text", "--node", self.node.url)
         lines = self.node.signet(
-            "inbox", "--as", "alice", "--limit", 2, "--wait", 30, "--json", "--node", self.node.url
+            "inbox", "--as", "alice", "--limit", 1, "--wait", 30, "--json", "--node", self.node.url
         ).stdout
-        self.assertEqual(lines.count('"expires_ms"'), 2)
+        self.assertEqual(lines.count('"expires_ms"'), 1)
 
     def test_only_the_command_line_names_its_flags_in_a_connection_error(self):
         url = self.closed_url()

@@ -213,12 +213,12 @@ class Encryption(unittest.TestCase):
         node.signet("send", "--as", "alice", "--to", "alice", "--node", node.url, "a canary", "--privacy", "off")
         locked, clear, new = node.directory / "locked", node.directory / "clear", node.directory / "new"
         node.signet("backup", locked, "--data", node.data, "--with-keys")
-        self.assertIn("not encrypted", node.signet("backup", clear, "--data", node.data, "--clear").stdout)
+        self.assertIn("not encrypted", node.signet("backup", clear, "--data", node.data, "--plaintext").stdout)
         self.assertEqual([found(each, [b"a canary"]) for each in (locked, clear)], [0, 1])
         node.kill()
         key = node.settings.pop("storage.key_file")
         self.refused(node, 73, "passphrase of this backup", "restore", locked, "--data", new)
-        self.refused(node, 73, "--key-file FILE to encrypt.*--clear", "restore", clear, "--data", new, "--new-keys")
+        self.refused(node, 73, "--key-file FILE to encrypt.*--plaintext", "restore", clear, "--data", new, "--new-keys")
         node.signet("restore", locked, "--data", new, "--key-file", key)
         self.assertEqual(found(new, [b"a canary"]), 0)
         node.settings["storage.key_file"] = key

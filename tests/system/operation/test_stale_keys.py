@@ -87,7 +87,7 @@ class StaleKeys(Operating):
 
     def test_the_refusal_outlasts_retention_and_the_restore_of_a_recent_backup(self) -> None:
         self.found("abc")
-        self.send("bob", "alice", "--expires", "20d", "expired")
+        self.send("bob", "alice", "--ttl", "20d", "expired")
         self.order("backup", self.here / "old")
         self.restore_on_day(40, "old")
         self.assertEqual(self.inbox("alice"), ["gone"])

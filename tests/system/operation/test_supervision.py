@@ -146,17 +146,13 @@ class Supervision(Visited):
             codes(client.send(batch(client, client.lane(client.identity.permalink), b"again"))), ["accepted"]
         )
 
-    def test_the_released_field_lists_every_service_under_the_root(self):
+    def test_the_status_has_the_supervision_tree(self):
         status = self.node.status()
         self.assertEqual(
             [each["id"] for each in status["supervision"]["children"]],
             ["replica", "security", "fan-out", "background", "bots", "clients"],
         )
         self.assertEqual([each["id"] for each in services(status["supervision"])["background"]["children"]], BACKGROUND)
-        self.assertEqual(
-            {each["id"] for each in status["tree"]["children"]},
-            services(status["supervision"]).keys() - {"background", "clients"},
-        )
 
     def test_every_command_refuses_json_beyond_the_limits(self):
         for path in (

@@ -101,7 +101,7 @@ class Mosquitto(Stock):
         self.run_both("mqttv5")
 
     def test_a_long_login_stays_out_of_the_list_of_processes(self):
-        flags = ("--as", self.bob, "--reusable", "--life", "43200", "--node", self.node.url)
+        flags = ("--as", self.bob, "--reusable", "--ttl", "43200", "--node", self.node.url)
         warned = self.node.signet("token", *flags, "--options")
         self.assertRegex(warned.stdout, "^-i .* -u .* -P ")  # scripts go on working
         self.assertIn("--save", warned.stderr)
@@ -133,7 +133,7 @@ class StandingStill(Stock):
 
     def reader(self):
         """Its positions and contents, as they come. It logs in again by itself (with MQTT 5 it ends when it is told why)."""
-        t = self.token(self.bob, "--reusable", "--life", "3600")
+        t = self.token(self.bob, "--reusable", "--ttl", "3600")
         line = ["mosquitto_sub", "-h", "127.0.0.1", "-p", str(self.node.ports["mqtt"]), "-V", "mqttv311", "-k", "10",
                 "-i", t["client_id"], "-u", t["user"], "-P", t["password"], "-q", "1", "-t", INBOX, "-F", "%x"]
         process = subprocess.Popen(line, stdout=subprocess.PIPE, text=True)

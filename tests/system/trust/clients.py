@@ -209,7 +209,7 @@ class Command:
         )
 
     def send(self, friend, who, signet, wrong, cell):
-        first = signet("send", "--as", "me", "--to", friend.permalink.hex(), "one", "--patience", "4")
+        first = signet("send", "--as", "me", "--to", friend.permalink.hex(), "one", "--timeout", "4")
         for _ in range(2):  # what a lie has held up goes first
             last = signet("send", "--as", "me", "--to", friend.permalink.hex(), "two")
             if last[0] == 0:
@@ -224,7 +224,7 @@ class Command:
     def read(self, friend, who, signet, wrong, cell):
         expect(wrong, "publish", signet("id", "publish", "me", node=friend.node.url)[0], 0)
         friend.write(who, "m1", "m2", "m3")
-        read = ["inbox", "--as", "me", "--patience", "4", "--wait", "0.4"] + ["--from", "1"] * (cell.step == "request")
+        read = ["inbox", "--as", "me", "--timeout", "4", "--wait", "0.4"] + ["--from", "1"] * (cell.step == "request")
         first, second = signet(*read), signet(*read)
         lines = [line for _, said, _ in (first, second) for line in said if "text" in line]
         if cell.step == "request":

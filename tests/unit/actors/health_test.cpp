@@ -26,7 +26,7 @@ json healthy() {
           {"cluster_members", {{{"node", "b"}, {"linked", true}, {"lag", 3}}}},
           {"seals", {{"size", 10}, {"lag_s", 2.5}}},
           {"bots", {{{"name", "echo"}, {"dead_letters", 0}, {"here", {{"phase", "working"}, {"host", "ready"}, {"last_cause", "a handler failed"}}}}}},
-          {"tree", {{"children", {{{"id", "replica"}, {"state", "running"}, {"last_reason", ""}}}}}}};
+          {"supervision", {{"children", {{{"id", "bots"}, {"state", "running"}, {"last_reason", ""}}}}}}};
 }
 
 /// The only problem that is found when `spoil` has been at a healthy status.
@@ -109,9 +109,9 @@ BOOST_AUTO_TEST_CASE(each_problem_comes_with_the_next_step) {
   BOOST_TEST(has(only_problem([](json& s) { s["bots"][0]["dead_letters"] = 2; }), "next", "signet bot dead-letters echo"));
   BOOST_TEST(has(only_problem([](json& s) { s["bots"][0]["here"]["host"] = "none"; }), "what", "a handler failed"));
   const auto failed = only_problem([](json& s) {
-    s["tree"]["children"][0]["children"] = {{{"id", "greeter"}, {"state", "backing_off"}, {"last_reason", "lost its keys"}}};
+    s["supervision"]["children"][0]["children"] = {{{"id", "greeter"}, {"state", "backing_off"}, {"last_reason", "lost its keys"}}};
   });
-  BOOST_TEST(has(failed, "what", "replica/greeter has failed"));
+  BOOST_TEST(has(failed, "what", "bots/greeter has failed"));
   BOOST_TEST(has(failed, "what", "lost its keys"));
 }
 
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(what_keeps_clients_out_comes_first) {
 
 BOOST_AUTO_TEST_CASE(a_status_of_which_nothing_came_is_judged_all_the_same) {
   BOOST_TEST(problems_of(json::object()).size() == 1U);
-  BOOST_TEST(problems_of(json{{"replica", nullptr}, {"bots", {{{"name", "echo"}, {"here", nullptr}}}}, {"tree", nullptr}}).size() == 1U);
+  BOOST_TEST(problems_of(json{{"replica", nullptr}, {"bots", {{{"name", "echo"}, {"here", nullptr}}}}, {"supervision", nullptr}}).size() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_clock_that_jumps_is_named_with_its_node_and_its_jump) {

@@ -17,8 +17,9 @@ json busy_node() {
           {"sessions", {{"attached", 7}}},
           {"links", {{"peers", {{{"node", "b"}, {"state", "up"}, {"last_error", ""}}}}}},
           {"bots", {{{"name", "greeter"}, {"dead_letters", 2}, {"here", {{"phase", "working"}, {"host", "failed"}, {"last_cause", "signal 9"}}}}}},
-          {"tree", {{"children", {{{"id", "senders"}, {"state", "backing_off"}, {"restarts", 2}, {"last_reason", ""},
-                                   {"children", {{{"id", "sender"}, {"state", "running"}}}}}}}}}};
+          {"supervision", {{"children", {{{"id", "clients"}, {"state", "running"},
+                                          {"children", {{{"id", "senders"}, {"state", "backing_off"}, {"restarts", 2}, {"last_reason", ""},
+                                                         {"children", {{{"id", "sender"}, {"state", "running"}}}}}}}}}}}}};
 }
 
 /// With so many bots, the last of which fails like the first.
@@ -29,7 +30,7 @@ json with_bots(int count) {
     out["bots"].back()["name"] = "greeter-" + std::to_string(i);
     if (i + 1 < count)
       out["bots"].back().update({{"dead_letters", 0}, {"here", {{"phase", "working"}, {"host", "ready"}}}});
-    out["tree"]["children"].push_back({{"id", "greeter-" + std::to_string(i)}, {"kind", "worker"}, {"state", "running"}, {"restarts", 0}});
+    out["supervision"]["children"].push_back({{"id", "greeter-" + std::to_string(i)}, {"kind", "worker"}, {"state", "running"}, {"restarts", 0}});
   }
   return out;
 }
@@ -47,7 +48,7 @@ BOOST_AUTO_TEST_CASE(watchers_see_numbers_names_and_words_of_this_program) {
 
 BOOST_AUTO_TEST_CASE(a_text_that_could_name_anybody_is_withheld_wherever_it_stands) {
   constexpr const char* canary = "alice wrote hello from 192.0.2.99";
-  for (const char* where : {"/tree/children/0/last_reason", "/tree/children/0/children/0/last_reason", "/links/peers/0/last_error",
+  for (const char* where : {"/supervision/children/0/children/0/last_reason", "/supervision/children/0/children/0/children/0/last_reason", "/links/peers/0/last_error",
                             "/links/peers/0/endpoint", "/links/listening", "/senders/problem", "/bots/0/bot", "/bots/0/here/last_failure",
                             "/sessions/name", "/something_new"}) {
     auto spoilt = busy_node();
@@ -70,7 +71,7 @@ BOOST_AUTO_TEST_CASE(a_part_that_is_not_known_is_withheld_with_its_names) {
 
 BOOST_AUTO_TEST_CASE(problems_are_told_in_full_but_for_what_is_withheld) {
   auto spoilt = busy_node();
-  spoilt["tree"]["children"][0]["last_reason"] = "std::runtime_error: no lane of alice";
+  spoilt["supervision"]["children"][0]["children"][0]["last_reason"] = "std::runtime_error: no lane of alice";
   const auto problems = status_for_watchers(spoilt)["problems"].dump();
   BOOST_TEST(problems.find("senders has failed") != std::string::npos);
   BOOST_TEST(problems.find("bot greeter is not running: signal 9") != std::string::npos);

@@ -10,7 +10,7 @@ from visitors import ROLES, Client, codes, envelope
 
 SETTINGS: dict[str, Any] = {
     "limits": {"identities_loopback": 100_000, "batches_per_second": 1_000_000},
-    "storage": {"look_through_every_s": 0},
+    "storage": {"scrub_interval_s": 0},
 }
 
 

@@ -19,7 +19,9 @@ from .people import App, CommandLine, Json, Person, json_lines
 T = typing.TypeVar("T")
 P = typing.TypeVar("P", bound=Person)
 TIMEOUT_S = 60
-SETTINGS = {"storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "heal_every_s": 1, "look_through_every_s": 4}}
+SETTINGS = {
+    "storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "repair_min_interval_s": 1, "scrub_interval_s": 4}
+}
 
 
 class Environment:

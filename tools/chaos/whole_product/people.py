@@ -80,7 +80,7 @@ class CommandLine(Person):
         return done
 
     def run_as_self(self, *words: object, node: Node | None = None) -> subprocess.CompletedProcess[str]:
-        return self.run(*words, "--as", self.name, "--patience", REQUEST_TIMEOUT_S, node=node)
+        return self.run(*words, "--as", self.name, "--timeout", REQUEST_TIMEOUT_S, node=node)
 
     def attach(self) -> bool:
         keys = self.env.node_keys()
@@ -91,7 +91,9 @@ class CommandLine(Person):
 
     def send(self, to: str, text: str, **options: typing.Any) -> Json | None:
         flags = [
-            word for key, value in options.items() for word in (f"--{key}", f"{value}s" if key == "expires" else value)
+            word
+            for key, value in options.items()
+            for word in (("--ttl", f"{value}s") if key == "expires" else (f"--{key}", value))
         ]
         done = self.run_as_self("send", "--to", to, *flags, text)
         if "signet id rotate" in done.stderr:

@@ -65,7 +65,7 @@ fs::path place_of(const std::string& named, wall_ms now) {
 /// What a backup is locked with; nothing: it is in the clear. That of an encrypted node, which `own` opens, is so only if somebody says so.
 result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::optional<operator_key> own) {
   if (flags.clear && (flags.with_keys || !flags.passphrase_file.empty()))
-    return fail(ec::configuration, "--plaintext (--clear) cannot be used with --with-keys or --passphrase-file");
+    return fail(ec::configuration, "--plaintext cannot be used with --with-keys or --passphrase-file");
   if (flags.clear)
     return std::nullopt;
   if (flags.passphrase_file.empty() && (own || !flags.with_keys))
@@ -301,7 +301,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
   taken->add_option("--passphrase-file", flags->passphrase_file,
                     "Encrypt the backup with this key file or passphrase file; - prompts for a passphrase")->check(not_empty())
     ->option_text("FILE");
-  taken->add_flag("--plaintext,--clear", flags->clear,
+  taken->add_flag("--plaintext", flags->clear,
                   "Write an unencrypted backup of an encrypted node, instead of encrypting it with the node's key");
   taken->add_option("--unless-newer-than", flags->unless_newer_than_s)->group("");  // for actors/admin/backup_schedule.hpp
   taken->add_option("--record-only", flags->record_only)->group("");  // likewise

@@ -28,7 +28,7 @@ result<std::unique_ptr<bucket_upload>> bucket_upload::open(const std::string& ur
                                                            storage::backup_options& how) {
   if (how.locked_with == nullptr)
     return fail(ec::configuration, "everything in a bucket is encrypted; give --passphrase-file FILE, and do not give "
-                                   "--plaintext (--clear)");
+                                   "--plaintext");
   auto bucket = storage::s3::client::open(url, storage::s3::process_variables(),
                                           {.interrupted = [] { return is_upload_interrupted.load(); }});
   auto who = bucket.and_then([&](const auto&) { return storage::claimant_of(how.data, how.encrypted_by); });

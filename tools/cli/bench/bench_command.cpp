@@ -205,7 +205,7 @@ void add_bench_command(CLI::App& app, invocation& call) {
     ->check(CLI::Range(1, 4'000))->capture_default_str();
   command->add_option("--idle", plan.idle, "Open this many idle sessions instead of sending; with --pid, report the memory per session")
     ->option_text("N");
-  command->add_option("--timeout,--patience", plan.patience_s, "Give up after this many seconds without progress")->capture_default_str();
+  command->add_option("--timeout", plan.patience_s, "Give up after this many seconds without progress")->capture_default_str();
   command->add_option("--pid", plan.pid, "Process ID of the node on this machine, to report its CPU time and memory")->option_text("PID");
   add_node(*command, call);
   add_json(*command, call);

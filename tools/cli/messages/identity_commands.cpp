@@ -256,7 +256,7 @@ void add_identity_commands(CLI::App& app, invocation& call) {
   tokens->add_option("--as", flags->as, "Name of the local identity to use")->required()->option_text("NAME");
   tokens->add_option("--client-id", flags->client_id, "MQTT client identifier that the token is bound to (default: a random one)")
     ->option_text("ID");
-  tokens->add_option("--ttl,--life", flags->life_s, "Lifetime of the token in seconds: at most 300, or 43200 with --reusable")
+  tokens->add_option("--ttl", flags->life_s, "Lifetime of the token in seconds: at most 300, or 43200 with --reusable")
     ->capture_default_str()->option_text("S");
   tokens->add_flag("--reusable", flags->reusable,
                    "Allow repeated logins, for clients that reconnect automatically; requires TLS or loopback");

@@ -20,14 +20,14 @@ void add_message_commands(CLI::App& app, invocation& call) {
     command.add_option("--type", flags->type, "Application-defined message type")->capture_default_str()->option_text("TYPE");
     command.add_option("--content-type", flags->content_type, "Media type of the message body, such as application/json")
       ->option_text("TYPE");
-    command.add_option("--ttl,--expires", flags->expires,
+    command.add_option("--ttl", flags->expires,
                        "TTL after which nodes delete the message's contents, read or not, such as 10min or 7d")->option_text("SPAN");
     command.add_option("--reply-to", flags->reply_to, "Link (hash) of the message that this one replies to")->option_text("LINK");
   };
   auto network = [flags](CLI::App& command) {
     command.add_option("--client-id", flags->client_id, "MQTT client identifier (default: a random one)")->option_text("ID");
     add_trust(command, flags->trust);
-    command.add_option("--timeout,--patience", flags->patience_s, "Seconds to wait for a response from the node")
+    command.add_option("--timeout", flags->patience_s, "Seconds to wait for a response from the node")
       ->capture_default_str()->option_text("S");
   };
 

@@ -65,8 +65,8 @@ void show_status(const admin::node_status& picture, bool tree) {
   for (const auto& problem : picture.problems)
     std::cout << "  " << paint(problem.urgent ? colour::red : colour::yellow, harmless(problem.what))
               << "; next: " << harmless(problem.next) << "\n";
-  if (const auto& root = picture.supervision ? picture.supervision : picture.tree; tree && root)
-    print_tree(root->children, 1);
+  if (tree && picture.supervision)
+    print_tree(picture.supervision->children, 1);
 }
 
 } // namespace signet::cli

@@ -54,7 +54,7 @@ result<std::shared_ptr<const data_key>> choose_data_key(const restore_flags& fla
     return nullptr;
   if (file.empty() && was_encrypted)
     return fail(ec::configuration, "this backup is from an encrypted node. Give --key-file FILE to encrypt the "
-                                   "restored store, or --plaintext (--clear) to leave it unencrypted");
+                                   "restored store, or --plaintext to leave it unencrypted");
   if (file.empty())
     return unlock_data(flags.data, common).map([](const unlocked_data& found) { return found.key; });
   const auto with = read_operator_key(file, "passphrase of " + flags.data, !holds_data_key(flags.data));
@@ -246,7 +246,7 @@ void add_restore_command(CLI::App& app, invocation& call) {
       ->add_option("--recovery-secret-file", flags->recovery_secret_file,
                    "File with the current recovery secret, if the backup was encrypted with another one")
       ->option_text("FILE");
-  restored->add_flag("--plaintext,--clear", flags->clear,
+  restored->add_flag("--plaintext", flags->clear,
                      "Leave the restored store unencrypted, even if the original store was encrypted");
   add_key_file(*restored, call);
   restored->add_flag("--new-keys", flags->new_keys,

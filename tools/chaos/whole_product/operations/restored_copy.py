@@ -66,7 +66,7 @@ def use_copy(env: Environment, rng: random.Random, nodes: list[Node]) -> None:
     if done.returncode != CODES["configuration"]:
         raise Finding("copy-not-refused", f"a backup of a restored copy exits with {done.returncode}: {done.stderr}")
     env.until("the copy has expired files", lambda: env.file_status(node).get("count", files_before) < files_before)
-    time.sleep(SETTINGS["storage"]["look_through_every_s"] + 1)  # the scrub finds objects that its log does not know
+    time.sleep(SETTINGS["storage"]["scrub_interval_s"] + 1)  # the scrub finds objects that its log does not know
 
 
 def run(env: Environment, rng: random.Random) -> None:
