@@ -91,8 +91,6 @@ foreach(name IN ITEMS admins app-support devices dropped-notes early-handover ex
   signet_system_test(javascript_${name} 900 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()
-signet_system_test(javascript_mixed 200 COMMAND "${javascript_tests}" mixed)
-set_tests_properties(system_javascript_mixed PROPERTIES FIXTURES_REQUIRED javascript_packages SKIP_RETURN_CODE 77)
 signet_system_test(javascript_lifecycle 900 COMMAND "${javascript_tests}" lifecycle --from 1 --seeds 1)
 set_tests_properties(system_javascript_lifecycle PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
 

@@ -24,9 +24,9 @@ export class Clock {
     this.#onHeard = resolve
   })
 
-  /** @param {unknown} clusterMs the time that a node has just reported; a 0.2.0 node reports none */
+  /** @param {number} clusterMs the time that a node has just reported */
   hear(clusterMs) {
-    if (Number.isSafeInteger(clusterMs)) this.#offset = Number(clusterMs) - performance.now()
+    this.#offset = clusterMs - performance.now()
     this.#onHeard()
   }
 

@@ -232,7 +232,7 @@ export class Device {
     this.#timer = mustRetry
       ? setTimeout(() => this.prepare(connection, Math.min(2 * retryMs, retryMsMax)), retryMs)
       : setTimeout(() => this.prepare(connection), maintenanceMs)
-    this.#catchUpTarget = this.readers.isOffered ? { position: this.readers.inboxEnd, time: this.clock.times } : null
+    this.#catchUpTarget = { position: this.readers.inboxEnd, time: this.clock.times }
     this.#finishCatchUp()
     this.uploads.forgetKeys()
     this.sender.dropExpired()

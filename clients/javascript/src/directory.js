@@ -108,6 +108,7 @@ export class Directory {
   /** The newest that was ever seen of an identity. @returns {{ versions: number, devices: string[], paper?: string, equals?: boolean, retired: string[], lineages: Record<string, string> }} */
   known (/** @type {string} */ who) {
     const saved = this.#state.peek(`chain/${who}`)
+    // Stored data: stores of 0.2.0 or earlier have no lineages.
     return saved?.lineages ? saved : { versions: 0, devices: [], retired: [], lineages: {}, ...saved }
   }
 
@@ -115,7 +116,7 @@ export class Directory {
     const name = hex(permalink)
     const versions = checkChain(permalink, chain)
     const saved = this.#state.get(`chain/${name}`) ?? 0
-    const known = typeof saved === 'number' ? { versions: saved } : saved  // the number alone is what earlier releases kept
+    const known = typeof saved === 'number' ? { versions: saved } : saved  // Stored data: a store of 0.1.0 has the number alone.
     const shared = Math.min(versions.length, known.versions)
     const expected = shared === known.versions ? known.link : this.#keptLink(name, shared)
     if (expected && hex(versions[shared - 1].link) !== expected) {

@@ -64,9 +64,9 @@ export class Encryption {
   #forPerson({ to, tag, privacy, version, sealed, forDevice, forVersions, isQuiet }) {
     const { readers, self, objectKeys, events } = this.#parts
     const { versions, keys, unable, asksForPlaintext, isBot, readsNotes } = readers.of(to)
-    if (readers.isOffered && versions === 0)
+    if (versions === 0)
       throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
-    const reason = isBot ? 'bot' : readers.isOffered ? 'no_key' : 'older_cluster'
+    const reason = isBot ? 'bot' : 'no_key'
     if (privacy === 'preferred' && (isBot || asksForPlaintext)) {
       events.tellClear({ to, tag, reason })
       return { sealed: undefined }
@@ -100,8 +100,9 @@ export class Encryption {
   }
 
   /**
-   * History and old keys must not reach a device that was recovered without them. The other devices are included, because a 0.2.0
-   * client reports every note that it cannot decrypt. This device is included, so that it can answer a request for the key.
+   * History and old keys must not reach a device that was recovered without them. The other devices are included, because the
+   * `signet` command reports every note that it cannot decrypt. This device is included, so that it can answer a
+   * request for the key.
    * @param {string} to @param {string} target @param {StoredKey} [sealed] @returns {Choice}
    */
   #forDevice(to, target, sealed) {

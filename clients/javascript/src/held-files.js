@@ -41,7 +41,7 @@ export class HeldFiles {
   /** The rule may have been set since the node was last asked. One answer covers all messages that were in the inbox then. */
   async refreshRule() {
     const { readers, inbox, attachment, options } = this.#parts
-    if (!readers.isOffered || readers.deletesRead || options.holdFilesMs === 0) return
+    if (readers.deletesRead || options.holdFilesMs === 0) return
     if (inbox.begun > readers.inboxEnd) await readers.refresh(await attachment.attached(), [])
   }
 

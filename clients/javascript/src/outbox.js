@@ -6,7 +6,7 @@ import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
 import { merged } from './values.js'
 
-/** To a node of an older version a recipient may be unknown once, if it was published at another node a moment ago. */
+/** The shortest pause before a message leaves again. */
 const secondTryMs = 500
 /** Nothing of the batch was taken, or nobody knows: the same bytes again, later. */
 export const temporary = ['rate_limited', 'overloaded', 'disk_full', 'no_quorum', 'not_leader', 'unknown_outcome']
@@ -292,9 +292,9 @@ export class Outbox {
    * Takes in what a receipt says of a batch. Returns what to store, and the messages that have come to their end:
    * [{message, n, link, index, status: 'accepted' | 'duplicate'} or {message, error}]. All others stay, and leave again.
    * `delayed` names why nothing was taken for now; `untrue` are errors that say which earlier outcomes were not.
-   * `behind` are the recipients whose lanes may have to `resume`; without `mayResume` their messages are refused.
+   * `behind` are the recipients whose lanes may have to `resume`.
    */
-  judge (batch, receipt, now, mayResume = false) {
+  judge (batch, receipt, now) {
     if (temporary.includes(receipt.problem)) {
       this.#heldUntil = now + Math.min(Math.max(receipt.retryAfterMs, this.#delayMs), delayMsMax)
       this.#delayMs = Math.min(this.#delayMs * 2, delayMsMax)
@@ -337,7 +337,7 @@ export class Outbox {
           untrue.push(new SignetError('untrue', `The node does not have n = ${expected} to ${message.to}, which was reported as accepted`, { to: message.to }))
           return Object.assign(changes, lane)
         }
-        if (mayResume && expected < n) {
+        if (expected < n) {
           this.#heldUntil = now + secondTryMs
           return behind.push(message.to)
         }
@@ -359,9 +359,6 @@ export class Outbox {
       }
       if (code === 'rate_limited') {
         message.notBefore = now + Math.min(Math.max(receipt.retryAfterMs, secondTryMs), delayMsMax)
-      } else if (code === 'not_for_here' && !message.isSecondTry) {
-        message.isSecondTry = true
-        message.notBefore = now + secondTryMs
       } else {
         const what = `The message to ${message.to} was refused (${code}${expected ? `, the node expects n = ${expected}` : ''})`
         end(sent, { error: new SignetError(code, what, { to: message.to, tag: message.tag }) })

@@ -1,7 +1,7 @@
 // docs/protocol.md, section 23.
 import { withConnection } from './attachment.js'
 import { SignetError } from './errors.js'
-import { ignoring, wrong } from './values.js'
+import { wrong } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
@@ -18,8 +18,8 @@ export class Push {
 
   /** Undefined if the cluster sends no pushes. @param {Connection} connection @returns {Promise<string | undefined>} */
   async key(connection) {
-    const answer = await connection.ask('push', {}).catch(ignoring('wrong_format'))
-    return typeof answer?.key === 'string' ? answer.key : undefined
+    const answer = await connection.ask('push', {})
+    return typeof answer.key === 'string' ? answer.key : undefined
   }
 
   /** @param {any} subscription a PushSubscription, its JSON, or null */
@@ -31,8 +31,7 @@ export class Push {
     try {
       await withConnection(attachment, (connection) => this.renew(connection))
     } catch (/** @type {any} */ error) {
-      if (['not_authorized', 'invalid_argument', 'wrong_format'].includes(error.code))
-        await state.save({ push: before })
+      if (['not_authorized', 'invalid_argument'].includes(error.code)) await state.save({ push: before })
       throw error
     }
   }
@@ -42,7 +41,6 @@ export class Push {
     const request = this.#parts.state.get('push')
     if (!request) return
     await connection.ask('push', request).catch((cause) => {
-      if (cause.code === 'wrong_format' && request.unsubscribe) return
       if (cause.code === 'malformed')
         throw wrong('The keys of the push subscription are invalid, or its endpoint is too long')
       if (cause.code !== 'not_authorized') throw cause

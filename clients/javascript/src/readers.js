@@ -24,13 +24,11 @@ export class Readers {
 
   #parts
   #inTurn = inTurn()
-  /** Whether the cluster stores key announcements, and where our inbox ends, as of the last refresh. */
-  isOffered = false
+  /** Where our inbox ends, as of the last refresh. */
   inboxEnd = 0
-  /** How far the node has applied the log, and how far any device of ours has read. A node of 0.2.0 does not tell the latter. */
+  /** How far the node has applied the log, and how far any device of ours has read. */
   index = 0
-  /** @type {number | undefined} */
-  inboxRead
+  inboxRead = 0
   /** Whether the cluster deletes messages that have been acknowledged. */
   deletesRead = false
   /** A restore may have brought back deleted keys that were announced before this time. */
@@ -104,15 +102,6 @@ export class Readers {
     return expiry !== undefined && expiry <= this.#parts.clock.reached
   }
 
-  /** Whether a device of this person supports groups, but not their admins. @param {string} who */
-  hasOlderMessenger(who) {
-    const { state, directory } = this.#parts
-    const { records = {}, isAbsent } = state.peek(`readers/${who}`) ?? {}
-    const isOlder = (/** @type {string} */ device) =>
-      (records[device]?.reads & (readsNotes | readsCharters)) === readsNotes
-    return !isAbsent && Object.keys(records).some((device) => isOlder(device) && device !== directory.known(who).paper)
-  }
-
   /** Whether all devices of this person may have deleted their announced keys. @param {string} who */
   hasOnlyStaleKeys(who) {
     if (!this.#staleBefore) return false
@@ -128,7 +117,7 @@ export class Readers {
    */
   expectsKey(who) {
     const { versions, records, isBot, isAbsent } = this.of(who)
-    if (!this.isOffered || versions < 2 || isBot || isAbsent || Object.values(records).some(Boolean)) return false
+    if (versions < 2 || isBot || isAbsent || Object.values(records).some(Boolean)) return false
     if (this.#announcementWaits.get(who)?.versions !== versions)
       this.#announcementWaits.set(who, { versions, until: performance.now() + announcementWaitMs })
     return performance.now() < (this.#announcementWaits.get(who)?.until ?? 0)
@@ -170,17 +159,9 @@ export class Readers {
           if (answer) await this.#completeChains(connection, asked.people, answer)
           if (answer) this.#take(connection, { ...asked, before }, answer, unasked, tails)
         } while (tails.size < lanes.length || stale().length > 0)
-        this.isOffered = true
       } catch (/** @type {any} */ cause) {
-        if (cause.code === 'wrong_format') this.isOffered = false
-        else
-          throw connection.drop(
-            new SignetError(
-              'untrue',
-              `The answer of the node about encryption keys is invalid (${cause.code ?? cause.message})`,
-              { cause }
-            )
-          )
+        const what = `The answer of the node about encryption keys is invalid (${cause.code ?? cause.message})`
+        throw connection.drop(cause.code === 'wrong_format' ? cause : new SignetError('untrue', what, { cause }))
       }
       return tails
     })
@@ -198,14 +179,15 @@ export class Readers {
 
   /** @param {Connection} connection @param {any} asked @param {any} answer @param {Set<string>} unasked @param {Map<string, { n: number, link: string }>} tails */
   #take(connection, asked, answer, unasked, tails) {
-    const { index, people = [], lanes, inbox_end: end, restored_ms: restoredMs = 0 } = answer
+    const { index, people = [], lanes, inbox_end: end, inbox_read: read, time_ms: timeMs } = answer
+    const restoredMs = answer.restored_ms ?? 0
     const { state, clock, directory } = this.#parts
-    if (![index, end, restoredMs].every(Number.isSafeInteger) || (people.length === 0) !== (asked.people.length === 0))
-      throw new Error('something is missing')
-    Object.assign(this, { index, inboxEnd: end, inboxRead: answer.inbox_read, deletesRead: answer.read_ttl_s > 0 })
+    const hasNumbers = [index, end, read, timeMs, restoredMs].every(Number.isSafeInteger)
+    if (!hasNumbers || (people.length === 0) !== (asked.people.length === 0)) throw new Error('something is missing')
+    Object.assign(this, { index, inboxEnd: end, inboxRead: read, deletesRead: answer.read_ttl_s > 0 })
     this.#staleBefore = answer.stale_before_ms ?? 0
     this.stepMin = Math.min(restoredMs, timeMsMax)
-    clock.hear(answer.time_ms)
+    clock.hear(timeMs)
     // A restored cluster uses log indexes again, so its list of changes can be incomplete.
     const isRestored = restoredMs !== (state.peek('restoredMs') ?? 0)
     const changed = isRestored ? 'all' : answer.changed

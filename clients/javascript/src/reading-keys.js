@@ -78,7 +78,6 @@ export class ReadingKeys {
         records: { [self.key]: announced },
         shown
       } = readers.of(self.permalink)
-      if (!readers.isOffered) return
       let newest = this.#all.at(-1)
       // A record that this store does not know was made after its backup.
       const isOurs =

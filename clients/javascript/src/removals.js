@@ -1,18 +1,15 @@
 import { cutoffOf, hasCharter, makeCutoff, standingIn } from './cutoff.js'
 import { SignetError } from './errors.js'
-import { ignoring, isHexId } from './values.js'
+import { isHexId } from './values.js'
 
 /** @typedef {import('./connection.js').Connection} Connection */
 
 /**
- * Undefined if the cluster is below feature level 3.
  * @param {Connection} connection @param {string} device
- * @returns {Promise<{ lanes: import('./cutoff.js').Tail[], complete: boolean } | undefined>}
+ * @returns {Promise<{ lanes: import('./cutoff.js').Tail[], complete: boolean }>}
  */
 async function lanesOf(connection, device) {
-  const answer = await connection.ask('account', { lanes_of: device }).catch(ignoring('wrong_format'))
-  if (!answer) return undefined
-  const { lanes, complete } = answer
+  const { lanes, complete } = await connection.ask('account', { lanes_of: device })
   if (
     !Array.isArray(lanes) ||
     !lanes.every(({ to, n, link }) => isHexId(to) && isHexId(link) && Number.isSafeInteger(n) && n > 0)
@@ -32,20 +29,16 @@ export class Removals {
     this.#parts = parts
   }
 
-  /**
-   * Undefined if the cluster is below feature level 3.
-   * @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how
-   */
+  /** @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how */
   async describe(connection, removed, { links, bytesMax }) {
     const { account, charters, directory, readers, self, rosters } = this.#parts
     const first = await lanesOf(connection, removed)
-    if (!first) return undefined
     await readers.refresh(
       connection,
       first.lanes.map(({ to }) => to)
     )
     // Asked again, since whatever the device sends from now on is refused by its recipients.
-    const { lanes, complete } = (await lanesOf(connection, removed)) ?? first
+    const { lanes, complete } = await lanesOf(connection, removed)
     const open = [self.permalink, ...(rosters?.bots ?? [])]
     const others = lanes.filter(({ to }) => !open.includes(to))
     const devicesOf = (/** @type {string} */ who) => {

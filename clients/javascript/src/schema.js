@@ -4,7 +4,7 @@ import { layout } from './capnp.js'
 const object = layout({
   type: ['text', 0], permalink: ['data', 1], previous: ['data', 2], contentType: ['text', 3], body: ['data', 4], version: ['u32', 0]
 })
-/** The first release takes a message whatever stands in these. */
+/** Stored data: 0.1.0 accepted messages with anything in these fields. */
 const laterObject = layout({ ...object.fields, link: ['data', 5], file: ['data', 6] })
 export const messageBody = layout({
   n: ['u64', 0],
@@ -48,7 +48,7 @@ export const identityBody = layout({
   equals: ['bool', 4],
   leaving: ['bool', 5]
 })
-/** The first release takes a version whatever stands in these. */
+/** Stored data: 0.1.0 accepted versions with anything in these fields. */
 export const laterIdentityBody = layout({
   ...identityBody.fields, absent: ['data', 5], recovery: ['data', 6], retired: ['data', 7], cutoff: ['data', 8]
 })

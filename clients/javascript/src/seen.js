@@ -36,7 +36,8 @@ export class Seen {
   }
 
   /**
-   * Older releases stored only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of the next new message.
+   * Stored data: stores of 0.2.0 or earlier have only the last number of a lane, as `from/KEY` or `many/KEY`. Its time is that of
+   * the next new message.
    * @param {string} lane
    */
   #summary(lane) {
@@ -47,7 +48,7 @@ export class Seen {
     return { count: 0, highest: n, dropped: n > 0 ? [{ n, link: last.link }] : [] }
   }
 
-  /** What to store so that this lane no longer depends on what an older release stored. @param {string} lane */
+  /** What to store so that this lane no longer depends on `from/KEY` or `many/KEY`. @param {string} lane */
   keep(lane) {
     return { [`seen/${lane}`]: this.#summary(lane) }
   }

@@ -21,7 +21,7 @@ const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
  *
  *   seeds        of this device; then, unless devices are equal, of those that it has invited
  *   update       the seed of the update key, if this device has it
- *   mayBeEqual   this release has made the identity
+ *   mayBeEqual   Stored data: absent if a client of 0.1.0 has made the identity
  *   entry        the seed of an invitation or a recovery key, which logs in until this device's own key is published; then `spent` is removed
  *   joined       of a later device: {as: the key that it joined with, handed: position up to which history is handed over, old: end of the inbox then,
  *                read: how far other devices had read, entered: end of the inbox when its own key was published, expectsHistory,

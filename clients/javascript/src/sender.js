@@ -219,9 +219,9 @@ export class Sender {
   async #askForErasures(connection) {
     const links = this.#outbox.uncheckedResends().slice(0, erasuresAskedMax)
     const answer = await connection.ask('readers', { erased: links }).catch((cause) => {
-      if (cause.code !== 'wrong_format') throw connection.drop(cause)
+      throw connection.drop(cause)
     })
-    this.#outbox.noteErasures(links, Array.isArray(answer?.erased) ? answer.erased : [])
+    this.#outbox.noteErasures(links, Array.isArray(answer.erased) ? answer.erased : [])
   }
 
   /** @param {Connection} connection @param {Outgoing[]} messages */
@@ -240,19 +240,16 @@ export class Sender {
     const unsynced = messages.filter(({ to }) => !this.#syncedLanes.has(to))
     const lanes = unique([...unsynced, ...possiblySent], 'to')
     const strangers = new Set(people.filter((who) => readers.of(who).versions === 0))
-    const mustAsk =
-      lanes.length > 0 ||
-      people.some((who) => !this.#isKnownBot(who)) ||
-      (!readers.isOffered && messages.some(({ version }) => version))
+    const mustAsk = lanes.length > 0 || people.some((who) => !this.#isKnownBot(who))
     if (mustAsk) this.#askedAt = performance.now()
     const tails = mustAsk ? await readers.refresh(connection, [self.permalink, ...people], lanes) : new Map()
     for (const to of unique(unsynced, 'to')) this.#syncLane(to, tails.get(to))
     for (const to of unique(possiblySent, 'to')) {
-      const accepted = tails.has(to) ? this.#outbox.findAccepted(to, tails.get(to), connection.cluster) : new Map()
+      const accepted = this.#outbox.findAccepted(to, tails.get(to), connection.cluster)
       for (const message of possiblySent.filter((each) => each.to === to)) this.#renewKey(message, accepted)
     }
     for (const message of messages.filter(({ to, isOpen }) => isOpen && this.#syncedLanes.has(to))) {
-      if (readers.isOffered && strangers.has(message.to) && readers.isUnannounced(message.to) && !message.isSecondTry)
+      if (strangers.has(message.to) && readers.isUnannounced(message.to) && !message.isSecondTry)
         Object.assign(message, { isSecondTry: true, notBefore: Date.now() + recheckMs })
       else if (this.#waitsForKey(message)) message.notBefore = Date.now() + recheckMs
       else this.#chooseKey(message, !message.group || outdated.includes(message))
@@ -275,10 +272,8 @@ export class Sender {
    * @param {Outgoing} message @param {boolean} needsKey
    */
   #chooseKey(message, needsKey) {
-    const { encryption, readers, state } = this.#parts
+    const { encryption, state } = this.#parts
     try {
-      if (message.version && !readers.isOffered)
-        throw new SignetError('wrong_format', 'This cluster does not support objects with versions yet')
       const how = needsKey ? encryption.choose(message) : {}
       this.#outbox.check(merged(message, how))
       this.#waitForGroupKey(message, how)
@@ -317,15 +312,16 @@ export class Sender {
 
   /**
    * Aligns a lane with the cluster, so that a store restored from a backup resumes at the cluster's position.
-   * @param {string} to @param {{ n: number, link: string }} [tail]
+   * @param {string} to @param {{ n: number, link: string }} tail
    */
   #syncLane(to, tail) {
     const { state, uploads, groupPosts } = this.#parts
     const floor = state.get(`healed/${to}`)
-    const found = tail ? this.#outbox.meet(to, tail, floor) : {}
-    if (found) this.#syncedLanes.add(to)
-    if (found && tail) this.#parts.restore.checkLane(to, tail)
-    if (!tail || found?.from === undefined) return
+    const found = this.#outbox.meet(to, tail, floor)
+    if (!found) return
+    this.#syncedLanes.add(to)
+    this.#parts.restore.checkLane(to, tail)
+    if (found.from === undefined) return
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#parts.emit('healed', { to })
     for (const message of found.doubtful ?? []) {
@@ -369,12 +365,7 @@ export class Sender {
       for (let batch; (batch = await this.#next(connection)); ) {
         await this.#parts.state.save({}) // The state behind the batch must be durable before it is sent.
         const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
-        const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(
-          batch,
-          receipt,
-          Date.now(),
-          this.#parts.readers.isOffered
-        )
+        const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(batch, receipt, Date.now())
         if (delayed) this.#parts.report(new SignetError('delayed', `The node is not accepting messages (${delayed})`))
         if (receipt.quota) {
           const { quota, retryAfterMs } = receipt

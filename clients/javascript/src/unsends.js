@@ -201,7 +201,7 @@ export class Unsends {
 
   /**
    * The cluster refuses to erase a post until it has seen the room forward it, which takes about a second. That never happens if the
-   * room refuses the post, or below feature level 3, so the retries are limited.
+   * room refuses the post, so the retries are limited.
    * @param {() => Promise<unknown>} erase
    */
   async #retryForNewPost(erase) {

@@ -53,7 +53,7 @@ test("a member reads a post although its author's return has expired and its key
   const group = await missReturn(t)
   const { open, deviceOf, id, ann, bob, cat } = group
   await expireInbox(group, cat)
-  // The sum of a key is too low if its author has missed other changes, or has reused it with release 0.3.0.
+  // The sum of a key is too low if its author has missed other changes.
   const { sender } = deviceOf(bob)
   const note = sender.note.bind(sender)
   t.mock.method(sender, 'note', (to, fields, ...rest) =>

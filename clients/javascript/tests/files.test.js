@@ -150,15 +150,15 @@ test('what is too large, changes or is called off sends no message; a changed bl
   await assert.rejects(file.blob(), { code: 'wrong_hash' })
 })
 
-test('a version is not sent to a cluster that would take it for a plain message', async (t) => {
-  const me = await peopleAt(t, node)()
-  const older = t.mock.method(Connection.prototype, 'ask', () =>
-    Promise.reject(new SignetError('wrong_format', 'An older release'))
-  )
-  const send = () => me.send(me.permalink, 'one', { version: me.nextVersion(), privacy: 'off' })
-  await assert.rejects(send(), { code: 'wrong_format' })
-  older.mock.restore()
-  assert.equal((await send()).n, 1)
+test('nothing is sent to a cluster that refuses to show encryption keys, and the application is told why', async (t) => {
+  const refusal = new SignetError('wrong_format', 'The node answers wrong_format')
+  const asked = t.mock.method(Connection.prototype, 'ask', () => Promise.reject(refusal)).mock
+  const me = await peopleAt(t, node)({ timeoutMs: 0 })
+  const sending = me.send(me.permalink, 'one', { version: me.nextVersion(), privacy: 'off' })
+  const [state, reason] = await new Promise((resolve) => me.on('state', (...values) => resolve(values)))
+  assert.deepEqual([state, reason, me.pending], ['connecting', refusal, 1])
+  asked.restore()
+  assert.equal((await sending).n, 1)
 })
 
 test('versions keep their order, are for who has written or got them, and go with their messages', async (t) => {

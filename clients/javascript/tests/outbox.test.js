@@ -115,10 +115,10 @@ test('a fork or a gap that is no consequence is told for each message, and never
   assert.equal(outbox.next(), null)
 })
 
-test('a recipient may be unknown once; meanwhile only his lane waits', () => {
+test('a message over a quota is put off; meanwhile only its lane waits', () => {
   const outbox = make()
   outbox.add(bob, 'a')
-  assert.deepEqual(outbox.judge(outbox.next(), ['not_for_here'], 1000), [])
+  assert.deepEqual(outbox.judge(outbox.next(), ['rate_limited'], 1000), [])
   outbox.add(bob, 'b')
   outbox.add(carol, 'c')
   assert.deepEqual(says(outbox.next(1000)), ['c carol:1'])

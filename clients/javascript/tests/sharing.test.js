@@ -166,7 +166,7 @@ test('a recovery with history lists a post whose key was erased with the member 
   const recoveryKey = await phone.makeRecoveryKey({ history: true })
   await ben.send(id, 'makes a key')
   await has(owner, 'makes a key')
-  // In a large group, and with release 0.3.0, the author does not repeat the key.
+  // In a large group, the author does not repeat the key.
   const notes = t.mock.method(deviceOf(owner).sender, 'note', async () => {}).mock
   const post = await owner.send(id, 'uses that key')
   notes.restore()
@@ -234,7 +234,7 @@ test('a client that cannot open the snapshot reports that its object keys are no
   const [phone, friend] = [await open({ messenger: true }), await open()]
   await phone.makeRecoveryKey()
   await phone.setContact(friend.permalink, 'Friend')
-  // Like a 0.2.0 client, the phone adds a device without encrypting the snapshot to it.
+  // The phone adds a device without encrypting the snapshot to it.
   const saved = t.mock.method(Account.prototype, 'save').mock
   await until(() => saved.callCount() > 0)
   await saved.calls[0].result

@@ -227,7 +227,7 @@ export interface Group {
   admins: string[]
   /** If there is no admin, the first of these becomes one by calling changeGroup(). */
   successors: string[]
-  /** The members with a device of release 0.3.0 or earlier, which follows only the changes that the owner has seen. */
+  /** @deprecated It is always empty. */
   olderClients: string[]
 }
 
@@ -275,7 +275,7 @@ export interface Place {
 
 export interface Events {
   /** A message is sent as plaintext. Without a listener, a warning is printed, once for each recipient. */
-  clear: (what: { to: string, tag: string, reason: 'bot' | 'no_key' | 'older_cluster' }) => void
+  clear: (what: { to: string, tag: string, reason: 'bot' | 'no_key' }) => void
   /** Somebody known, or you, has a new device or recovery key. */
   device: (news: { who: string, device: string }) => void
   /** A device, invitation or recovery key of yours was removed. This and `device` also report your changes from before the listener was added. */

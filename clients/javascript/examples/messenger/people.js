@@ -85,19 +85,18 @@ export function setUpMembers(app) {
 /** @param {App} app */
 export function drawMembers({ me, names, group }) {
   if (!group || !at('members').open) return at('members').close()
-  const { id, members, admins, successors, olderClients } = group
+  const { id, members, admins, successors } = group
   const isAdmin = admins.includes(me.permalink)
   /** @type {(label: string, field: string, who: string) => HTMLElement} */
   const action = (label, field, who) => button(label, () => me.changeGroup(id, { [field]: [who] }))
   /** @param {string} who */
   function memberRow(who) {
-    const details = [admins.includes(who) && 'Admin', olderClients.includes(who) && 'Needs to update the app']
     const role = admins.includes(who)
       ? admins.length > 1 && action('Revoke admin', 'demote', who)
       : action('Make admin', 'promote', who)
     const remove = () => confirm(`Remove ${names.of(who)} from this group?`) && me.changeGroup(id, { remove: [who] })
     const actions = isAdmin ? [role, who !== me.permalink && button('Remove', remove)] : []
-    return Object.assign(row(names.of(who), details.filter(Boolean).join(' · '), ...actions), { id: id + who })
+    return Object.assign(row(names.of(who), admins.includes(who) ? 'Admin' : '', ...actions), { id: id + who })
   }
   const candidateRow = (/** @type {string} */ who) =>
     Object.assign(row(names.of(who), '', action('Add', 'add', who)), { id: id + who })

@@ -146,9 +146,6 @@ export class Account {
         try {
           return await work(tries < readsMax)
         } catch (/** @type {any} */ error) {
-          if (error.code === 'wrong_format' && this.#parts.self.stored.lockKey)
-            this.#report('is not available, because a node runs an earlier release')
-          if (error.code === 'wrong_format') return
           if (!conflicts.includes(error.code) || tries === triesMax || connection.isOver) throw error
           await this.#parts.attachment.pause(Math.random() * retryMs * tries)
         }
@@ -188,7 +185,7 @@ export class Account {
     const snapshot = bytes && readSnapshot({ cluster: connection.cluster, who: self.permalink, revision }, bytes, pair)
     const isAuthentic = snapshot && this.#isAuthentic(snapshot.signer, head, versions)
     if (isAuthentic && !snapshot.contents && isNewDevice) {
-      // For example, a client of 0.2.0 has added this device. One that can open the snapshot encrypts it again.
+      // The inviting device has not encrypted the snapshot to this one. A device that can open it encrypts it again.
       const { paper } = versions.at(-1)
       if (messenger && !self.stored.joined?.expectsHistory) this.#report('is not encrypted to this device')
       const mustKeep = paper && snapshot.isFor(paper)
@@ -244,7 +241,8 @@ export class Account {
     if (!versions.some(({ devices }) => devices.includes(signer))) return false
     const cutoff = cutoffOf(versions, signer)
     if (cutoff) return cutoff.snapshot.root === fingerprintOf(root)
-    // A client of 0.2.0 has removed the signer. A device that has nothing else would lose its groups by refusing.
+    // The `signet` command writes no cutoff. A device that has nothing else would lose its groups by refusing.
+    // Stored data: removals by a client of 0.2.0, or below feature level 3, have none either.
     if (this.known.highest > 0) return false
     this.#report('was written by a device that has been removed; review your contacts and groups')
     return true

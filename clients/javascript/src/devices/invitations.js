@@ -1,6 +1,6 @@
 import { withConnection } from '../attachment.js'
 import { base64, hex, join, keyPair, readingPair } from '../crypto.js'
-import { dayMs, ignoring, wrong } from '../values.js'
+import { dayMs, wrong } from '../values.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
@@ -61,7 +61,7 @@ export class Invitations {
     await this.removeExpired(connection)
     await state.save({ [`invitation/${key}`]: 0 })
     const earlier = keys.ended
-    const isPrivate = readers.isOffered && keys.reads !== 0
+    const isPrivate = keys.reads !== 0
     const retired = join(...earlier.map(({ publicKey }) => publicKey))
     const { equals } = await self.change(connection, {
       add: pair,
@@ -69,7 +69,7 @@ export class Invitations {
       equals: isPrivate && self.stored.mayBeEqual
     })
     const { now } = clock
-    if (readers.isOffered) await keys.publish(connection, pair, reading, 1, now, minutes)
+    await keys.publish(connection, pair, reading, 1, now, minutes)
     await account.save(connection)
     const old = readers.inboxEnd
     // The invitation has no key for the messages since the renewal above, so the handover must have them.
@@ -97,13 +97,13 @@ export class Invitations {
   }
 
   /**
-   * A client of 0.1.0 announces no key, so only the node knows that it has used its invitation. A node of 0.3.0 does not
-   * tell, and the result is undefined.
+   * Stored data: a device that has joined with a client of 0.1.0 has announced no key, so only the node knows that its
+   * invitation is used.
    * @param {Connection} connection @param {string} key
    */
   async wasUsed(connection, key) {
-    const answer = await connection.ask('account', { lanes_of: key }).catch(ignoring('wrong_format'))
-    return answer?.acknowledged === undefined ? undefined : answer.acknowledged > 0 || answer.lanes.length > 0
+    const { acknowledged, lanes } = await connection.ask('account', { lanes_of: key })
+    return acknowledged > 0 || lanes.length > 0
   }
 
   /** @param {Connection} connection @param {string} key */
@@ -118,9 +118,10 @@ export class Invitations {
     for (const key of self.stored.update ? listed() : []) {
       const expiry = this.expiryOf(key) ?? Infinity
       if (expiry > clock.reached) continue
-      const wasUsed = await this.wasUsed(connection, key)
-      if (wasUsed) state.set({ [`invitation/${key}`]: null })
-      if (wasUsed ?? expiry > 0) continue
+      if (await this.wasUsed(connection, key)) {
+        state.set({ [`invitation/${key}`]: null })
+        continue
+      }
       await self.change(connection, { remove: key }).catch(async (error) => {
         if ((await self.newest(connection)).devices.includes(key)) throw error // Otherwise another device was faster.
       })

@@ -112,7 +112,7 @@ export class OwnDevices {
     if (this.#hasUntoldChange) this.tellOthers()
   }
 
-  /** The devices that are online would otherwise notice a change only within an hour. Older clients ignore this signal. */
+  /** The devices that are online would otherwise notice a change only within an hour. */
   tellOthers() {
     const { attachment, signals, self } = this.#parts
     const { connection } = attachment

@@ -1,6 +1,5 @@
 import { withConnection } from '../attachment.js'
 import { hex, join, lock, unhex } from '../crypto.js'
-import { SignetError } from '../errors.js'
 import { makePaper, readPaper } from '../paper.js'
 import { hasRecoveryKeyError, inTurn } from '../values.js'
 
@@ -53,7 +52,6 @@ export class RecoveryKeys {
     const { account, directory, keys, readers, state, handover, messenger, attachment, self } = this.#parts
     const connection = await (messenger?.readInbox() ?? attachment.attached())
     await readers.refresh(connection, [])
-    if (!readers.isOffered) throw new SignetError('wrong_format', 'This cluster does not support recovery keys yet')
     const recoveryKey = makePaper(self.permalink)
     const { paper: current, devices } = await self.newest(connection)
     const unreturned = this.#unreturned
@@ -64,7 +62,7 @@ export class RecoveryKeys {
     await state.save({ unreturned: [...unreturned, recoveryKey.text] })
     const recovery = join(recoveryKey.pair.publicKey, lock(recoveryKey.lockKey, unhex(self.stored.update ?? '')))
     // Once it is published it must reach its owner, since nothing else can replace it.
-    const rethrowWithKey = (/** @type {SignetError} */ error) => {
+    const rethrowWithKey = (/** @type {import('../errors.js').SignetError} */ error) => {
       throw Object.defineProperty(error, 'recoveryKey', { value: recoveryKey.text })
     }
     await self

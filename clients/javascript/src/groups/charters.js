@@ -13,10 +13,7 @@ import { isIn, membersOf } from './rosters.js'
  * @typedef {{ chain: Charter[], signers: Record<string, string[]>, name: string, renamed: number }} Row
  */
 
-/**
- * Who may change each group, and its current name. Durable: `charter/ID`. This is not part of the roster, because a client of 0.3.0
- * drops unknown fields of a roster from the account snapshot.
- */
+/** Who may change each group, and its current name. Durable: `charter/ID`. */
 export class Charters {
   static uses = /** @type {const} */ ([
     'account',
@@ -106,7 +103,7 @@ export class Charters {
   async refresh(people) {
     const { readers, attachment } = this.#parts
     await readers.refresh(await attachment.attached(), people)
-    for (const who of people) if (readers.isOffered && readers.of(who).versions === 0) this.#unknown.add(who)
+    for (const who of people) if (readers.of(who).versions === 0) this.#unknown.add(who)
   }
 
   /** A successor learns in this way that the last admin was erased. A failed request is repeated on the next connection. */

@@ -1,10 +1,10 @@
 // docs/protocol.md, sections 17.3 and 17.7.
 import { unbase64 } from '../crypto.js'
-import { attempt, dayMs, isGroupId, isHexId, unique } from '../values.js'
+import { attempt, dayMs, isGroupId, isHexId } from '../values.js'
 import { CharterNotes } from './charter-notes.js'
 import { MissedCharters } from './missed-charters.js'
 import { entryBytes, isGroupName, packed, unpacked } from './roster-entries.js'
-import { changesOf, formerMembersOf, isIn, membersOf, ownerOf } from './rosters.js'
+import { changesOf, formerMembersOf, isIn } from './rosters.js'
 
 /**
  * @typedef {import('../cutoff.js').Standing} Standing
@@ -25,7 +25,6 @@ export class GroupNotes {
     'postConfirmations',
     'posts',
     'proposals',
-    'readers',
     'rooms',
     'rosters',
     'self',
@@ -132,17 +131,15 @@ export class GroupNotes {
     // A former member needs those that prove who has removed them.
     if (lacksCharter && (isMember || wasAdminForThem || charters.isAdmin(id))) groupSync.tellCharters(id, from)
     const isInCharge = await charters.mayAnnounceNow(id, self.permalink)
-    // A client of 0.3.0 asks and believes only the creator.
-    if (!isInCharge && !(ownerOf(id) === self.permalink && note.charter === undefined)) {
+    if (!isInCharge) {
       // The member may have refused a change of this identity's removed device, which only this identity can confirm.
       if (isMember && isOutdated && from !== self.permalink && charters.wasEverAdmin(id)) groupSync.tellRoster(id, from)
       return
     }
     const needsRepair = note.isRefused && isMember
     if (needsRepair && note.hasLeft) lateMembers.add(id, [from])
-    if (needsRepair && isInCharge) groupSync.repair(id)
-    else if (needsRepair) groupSync.requestRepair(id)
-    const isPosted = needsRepair && isInCharge && rosters.isMember(id)
+    if (needsRepair) groupSync.repair(id)
+    const isPosted = needsRepair && rosters.isMember(id)
     if (!isPosted && isOutdated) groupSync.tellRoster(id, from)
   }
 
@@ -220,7 +217,6 @@ export class GroupNotes {
     if (entries.some(([who, count]) => who === self.permalink && count < known[who])) groupSync.repeatLeave(id)
     if (facts.group) this.#checkRoom(id, entries, facts, Boolean(note.proposal))
     if (facts.group || !rosters.isMember(id) || !rosters.isMember(id, facts.from)) unconfirmed.settle(id)
-    if (facts.from !== self.permalink && news.length > 0 && isProven) await this.#repeatForOlderClients(id, news)
   }
 
   /**
@@ -258,14 +254,5 @@ export class GroupNotes {
     // The room has carried out an outdated step, which the members ignore.
     const wasOutdated = isProposal && entries.some(([who, count]) => isIn(count) !== rosters.isMember(id, who))
     if (charters.mayAnnounce(id) && (device === self.key ? wasOutdated : unannounced.has(id))) groupSync.repair(id)
-  }
-
-  /** A client of 0.3.0 believes only the creator. @param {string} id @param {Entry[]} news */
-  async #repeatForOlderClients(id, news) {
-    const { self, rosters, charters, groupSync, readers } = this.#parts
-    if (ownerOf(id) !== self.permalink || !rosters.isMember(id)) return
-    const people = unique([...membersOf(rosters.get(id)), ...news.map(([who]) => who)])
-    await charters.refresh(people)
-    for (const who of people) if (readers.hasOlderMessenger(who)) groupSync.tellRoster(id, who)
   }
 }

@@ -21,7 +21,6 @@ export class GroupSync {
     'groupPosts',
     'lateMembers',
     'messenger',
-    'readers',
     'report',
     'rooms',
     'rosters',
@@ -118,12 +117,12 @@ export class GroupSync {
 
   /** Runs once, when a new or updated device has read its inbox. */
   introduceDevice() {
-    const { state, rosters, charters, readers, self } = this.#parts
+    const { state, rosters, charters, self } = this.#parts
     if (state.get('isIntroduced')) return
     state.set({ isIntroduced: true })
     for (const { id } of rosters.all) {
-      // A client of 0.3.0 may have read and ignored charters, on this device or on the one that has invited it.
-      if (charters.versionOf(id) === 0 || readers.hasOlderMessenger(self.permalink)) this.ask(id)
+      // Stored data: a store or history of 0.3.0 or earlier lacks the charters that its client has read and ignored.
+      if (charters.versionOf(id) === 0) this.ask(id)
       // A member may have asked a lost device for the roster or the name.
       if (charters.isAdmin(id) && (self.isRecovered || charters.rowOf(id).renamed > 0)) this.announce(id)
     }

@@ -271,12 +271,7 @@ export class Groups {
     for (const who of chain.length > 0 ? admitted : []) groupSync.tellCharters(id, who)
     unannounced.add(id, Object.fromEntries(changed))
     if (isRepeated) rooms.admitAll(id)
-    // A member whom a client of 0.3.0 has added has only the first name.
-    const isWhole =
-      admitted.length > 0 ||
-      isRepeated ||
-      (changed.length === 0 && charters.rowOf(id).renamed > 0) ||
-      change.name !== undefined
+    const isWhole = admitted.length > 0 || isRepeated || change.name !== undefined
     return Promise.all([
       (charter || (chain.length > 0 && admitted.length > 0)) && groupSync.postCharters(id),
       groupSync.postRoster(id, isWhole ? undefined : changed)

@@ -116,7 +116,7 @@ export class MissedCharters {
     }
   }
 
-  /** A room bot that is removed, or of an earlier release, knows no charter. @param {string} id @param {string[]} people */
+  /** A room bot that is removed knows no charter. @param {string} id @param {string[]} people */
   async #askRoom(id, people = []) {
     const { attachment, rosters } = this.#parts
     try {
@@ -125,7 +125,7 @@ export class MissedCharters {
       const [number, role, ...outsiders] = reply.split(' ')
       return { newest: Number(number), isAdmin: role === 'admin', outsiders }
     } catch (/** @type {any} */ error) {
-      if (['not_found', 'wrong_format'].includes(error.code)) return { newest: 0, isAdmin: false, outsiders: [] }
+      if (error.code === 'not_found') return { newest: 0, isAdmin: false, outsiders: [] }
       throw error
     }
   }

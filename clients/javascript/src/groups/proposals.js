@@ -247,7 +247,7 @@ export class Proposals {
     const { counts } = rosters.get(id)
     for (const who of add) groupSync.tellCharters(id, who)
     for (const who of remove) if (counts[who] && !unknown.includes(who)) groupSync.tellRoster(id, who)
-    // An earlier room bot ignores what a post admits.
+    // Stored data: a restore can bring back a room bot of 0.3.0 or earlier, which ignores what a post admits.
     if (remove.length > 0) lateMembers.noteRepair(id, formerMembersOf(rosters.get(id)))
     if (add.length + remove.length > 0) rooms.admit(id, add, remove)
     // This also informs those whom a demoted admin has added in their last step, or another admin during a rename.

@@ -112,11 +112,14 @@ export class Rooms {
     }
   }
 
-  /** Rejects if the room lets only the creator of a group admit members. @param {string} id */
+  /**
+   * Rejects if the room bot is removed. Stored data: a deployed room bot of 0.3.0 or earlier lets only the creator admit members.
+   * @param {string} id
+   */
   async checkHasAdmins(id) {
     const { attachment, rosters } = this.#parts
     await runQuery(attachment, rosters.get(id).bot, 'has-admins', { actor: `room/${id}` }).catch((cause) => {
-      if (!['not_found', 'wrong_format'].includes(cause.code)) throw cause
+      if (cause.code !== 'not_found') throw cause
       throw new SignetError('no_rooms', 'The room bot does not support admins, so nothing was changed', {
         cause,
         advice: redeployAdvice

@@ -72,7 +72,6 @@ export class Rosters {
     'handover',
     'lateMembers',
     'posts',
-    'readers',
     'self',
     'state'
   ])
@@ -144,11 +143,10 @@ export class Rosters {
 
   /** @param {string} id @returns {import('signet-client').Group} */
   show(id) {
-    const { charters, readers } = this.#parts
+    const { charters } = this.#parts
     const roster = this.get(id)
     const members = membersOf(roster)
     const { name, renamed } = charters.rowOf(id)
-    const olderClients = members.filter((who) => readers.hasOlderMessenger(who))
     return {
       id,
       name: renamed > 0 ? name : roster.name,
@@ -156,7 +154,7 @@ export class Rosters {
       members,
       isMember: this.isMember(id),
       ...charters.active(id),
-      olderClients
+      olderClients: []
     }
   }
 
@@ -215,7 +213,8 @@ export class Rosters {
       const isNews = count > (before.counts[who] ?? 0)
       if (isNews) delete next.cutoffs[who]
       next.counts[who] = count
-      // Release 0.2.0 kept no cutoffs. Its removals are final on the device that read them, and on others when they read them too.
+      // Stored data: rosters of 0.2.0 have no cutoffs. Their removals are final on the device that read them, and on
+      // others when they read them too.
       const cutoff = cutoffs[who] ?? { isFinal: false, devices: {} }
       if (!isIn(count) && (isNews || next.cutoffs[who] || cutoff.isFinal))
         next.cutoffs[who] = joinCutoffs(next.cutoffs[who], cutoff)

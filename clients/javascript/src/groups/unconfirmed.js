@@ -145,10 +145,9 @@ export class Unconfirmed {
   async takeRefusal(facts) {
     const { state, sender, rosters, history, groupSync } = this.#parts
     const { from, replyTo } = facts
-    if (refusalIn(facts) !== 'Join this room first.' || !rosters.bots.includes(from)) return false
+    if (refusalIn(facts) !== 'Join this room first.' || !replyTo || !rosters.bots.includes(from)) return false
     // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
-    if (!replyTo || !state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo)))
-      await sender.whenIdle(receiptMsMax)
+    if (!state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo))) await sender.whenIdle(receiptMsMax)
     const rows = this.#markRefused(from, replyTo)
     for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
       if (!rosters.isMember(id)) {
@@ -173,14 +172,13 @@ export class Unconfirmed {
   /**
    * The room handles the posts of a device in order. Those before a refused one were refused too, or deleted with the bot, but later ones
    * may follow the repair and must not be repeated. Returns all refused rows of the bot.
-   * @param {string} bot @param {string} link of the refused post. Release 0.2.0 does not name it, so every post counts as refused.
+   * @param {string} bot @param {string} link of the refused post
    */
   #markRefused(bot, link) {
     const { state, rosters } = this.#parts
     const rows = state.under('unconfirmed/').filter(([name]) => rosters.find(groupOf(name))?.bot === bot)
     const [named] = rows.find(([name]) => name.endsWith(link)) ?? []
-    const isCovered = (/** @type {string} */ name) =>
-      !link || (named && name <= named && groupOf(name) === groupOf(named))
+    const isCovered = (/** @type {string} */ name) => named && name <= named && groupOf(name) === groupOf(named)
     for (const [name, row] of rows)
       if (!row.isRefused && isCovered(name)) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
     return rows.filter(([name, { isRefused }]) => isRefused || isCovered(name))

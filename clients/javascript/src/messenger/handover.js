@@ -256,7 +256,10 @@ export class Handover {
     if (!isWhole) this.#parts.report(new SignetError('withheld', what, { reason: 'history' }))
   }
 
-  /** Returns whether it could be read. A client of 0.2.0 writes all rows on one line. @param {string} line @param {boolean} isProven */
+  /**
+   * Returns whether it could be read. Stored data: a history that a client of 0.2.0 has handed over has all rows on one line.
+   * @param {string} line @param {boolean} isProven
+   */
   async #takeLine(line, isProven) {
     if (['', '[', ']'].includes(line)) return true
     const value = attempt(() => JSON.parse(line.replace(/^,/, '')))

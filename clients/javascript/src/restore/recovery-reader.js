@@ -36,7 +36,7 @@ export class RecoveryReader {
   async publishIfLost(connection) {
     const { state, readers, self, handover } = this.#parts
     const { paper, signed } = state.get('recoveryReader') ?? {}
-    if (!signed || paper !== this.#recoveryKey || !readers.isOffered || readers.of(self.permalink).shown[paper]) return
+    if (!signed || paper !== this.#recoveryKey || readers.of(self.permalink).shown[paper]) return
     // The history for that key was stored after the announcement, so it is lost too.
     await handover?.requestRepeat(paper)
     await connection.ask('readers', { publish: signed })

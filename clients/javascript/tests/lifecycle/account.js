@@ -2,7 +2,6 @@
 import { days } from './calendar.js'
 import { circumstancesOf } from './delivery.js'
 import { fileContentsOf } from './message-steps.js'
-import { lacksSnapshot } from './mixed.js'
 import { mayBeDeleted, mustOpenFile } from './rules.js'
 
 /**
@@ -42,7 +41,7 @@ function waitsForProof(model, person, { admins, everAdmins }) {
  * The code and the text of a finding, or undefined if the device shows the group correctly.
  * @param {import('./model.js').Model} model @param {Device} device @param {import('./model.js').Group} group
  */
-function differenceIn(model, { name, person, app, isCurrent }, group) {
+function differenceIn(model, { name, person, app }, group) {
   const shown = app.use((client) => client.groups).find(({ id }) => id === group.id)
   const members = model.membersOf(group)
   if (!members.includes(person)) return shown && ['group-kept', `${name} still shows ${group.name}`]
@@ -53,7 +52,7 @@ function differenceIn(model, { name, person, app, isCurrent }, group) {
   const expected = listOf(members.map((each) => each.name))
   if (names !== expected || shown.owner !== group.owner.permalink)
     return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
-  const hasAdmins = members.every((each) => shown.admins?.includes(each.permalink) === group.admins.has(each))
+  const hasAdmins = members.every((each) => shown.admins.includes(each.permalink) === group.admins.has(each))
   if (!hasAdmins && waitsForProof(model, person, group)) return undefined
   // A device that cannot decrypt a title, or distrusts the removed device that has sent it, has to ask an admin.
   // If the author of the title has stepped down, no admin may have been able to read it.
@@ -63,14 +62,10 @@ function differenceIn(model, { name, person, app, isCurrent }, group) {
     model.devices.some(
       ({ origin, state, restoredAt }) => origin === 'recovered' || state === 'removed' || restoredAt >= 0
     )
-  // So does a device that continues where a client of 0.3.0 has read.
-  const canTell = (who) => model.devicesOf(who).some((each) => each.isCurrent && each.state === 'usable')
-  const followsOlderClient =
-    (model.dayOf(model.now) < days.at(-1) || !canTell(group.owner)) &&
-    model.devicesOf(person).some((each) => !each.isCurrent)
-  // A client of 0.3.0 knows only the first title, so it cannot repeat a later one that retention has deleted.
+  // Only an admin repeats a title that retention has deleted.
+  const canTell = (who) => model.devicesOf(who).some(({ state }) => state === 'usable')
   const mayBeLost = model.retention && ![...group.admins].some(canTell)
-  if (isCurrent && !followsOlderClient && !(hasAdmins && (shown.name === group.title || mayAskLater || mayBeLost)))
+  if (!(hasAdmins && (shown.name === group.title || mayAskLater || mayBeLost)))
     return ['admins-differ', `${name} has ${hasAdmins ? 'another title' : 'other admins'} in ${group.name}`]
   return undefined
 }
@@ -104,7 +99,6 @@ function describeKeys({ name, app }, object) {
 /** @param {World} world @param {Device} device */
 export async function checkObjects(world, device) {
   const { model } = world
-  if (lacksSnapshot(model, device)) return
   for (const message of model.objects.flat()) {
     // A version that no device of its recipient has read is encrypted only to the devices of that time.
     const wasRead = model.devicesOf(device.person).some(({ held }) => held.has(message))

@@ -39,9 +39,9 @@ export async function wake(world, devices) {
  * @param {World} world @param {Device} device @param {string} text @param {(client: any) => unknown} action
  */
 export async function act(world, device, text, action, { mayHurry = false } = {}) {
-  const hurries = mayHurry && !device.app.client && !device.isOld && world.random.chance(0.6)
+  const hurries = mayHurry && !device.app.client && world.random.chance(0.6)
   if (!hurries) await wake(world, [device])
-  const isSlow = hurries && device.isCurrent && world.random.chance(0.5)
+  const isSlow = hurries && world.random.chance(0.5)
   if (isSlow) {
     device.app.blockHandler()
     world.count('slow handlers')

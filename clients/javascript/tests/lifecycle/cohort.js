@@ -8,7 +8,7 @@ import { World } from './world.js'
 import { Year } from './year.js'
 
 /**
- * @typedef {{ seeds: number[], binary: string, client: string, oldClient?: string, oldShare: number }} Job
+ * @typedef {{ seeds: number[], binary: string, client: string }} Job
  * @typedef {{ seed: number, findings: import('./world.js').Finding[], steps: { day: number, text: string }[],
  *   counts: Record<string, number> }} Result
  */
@@ -17,14 +17,14 @@ import { Year } from './year.js'
 const seedsAtOnce = 4
 
 /** @param {Job} job @returns {Promise<Result[]>} */
-async function runCohort({ seeds, binary, client, oldClient, oldShare }) {
+async function runCohort({ seeds, binary, client }) {
   instrumentGlobals()
   await memoiseSodium()
-  const libraries = { current: await loadClient(client), old: oldClient && (await loadClient(oldClient)), oldShare }
+  const library = await loadClient(client)
   const server = new Server(binary)
   process.on('exit', () => server.stop())
   await server.start(retentionOf(seeds[0]))
-  const worlds = seeds.map((seed) => new World(seed, server, libraries))
+  const worlds = seeds.map((seed) => new World(seed, server, library))
   const years = worlds.map((world) => new Year(world))
   for (const day of days) {
     await server.advanceTo(day)

@@ -1,5 +1,4 @@
 // Compares the history of a device with the entitlement rules.
-import { isBeyondOldClient } from './mixed.js'
 import { entitlement, isAuthorsRemovalErased, isByMember, mayRead, permittedLosses } from './rules.js'
 
 /**
@@ -60,12 +59,8 @@ function noticesOf(model, { app, person }, message) {
   const lastStep = isCopy ? message.outcomeAt : model.acceptedAt(message)
   const isCarrier = ({ index }) => model.acceptedAt(message) <= model.stepOf(index) && model.stepOf(index) <= lastStep
   const errors = (code) => app.errors.filter((error) => error.code === code)
-  // Release 0.2.0 has no list of missing messages. It reports an error, which for a post names only the group.
-  const missing = app.use((client) => client.missing) ?? errors('unreadable')
-  const isListed = (entry) =>
-    entry.link === link ||
-    (isCopy && entry.from === person.permalink && isCarrier(entry)) ||
-    (group && !entry.link && entry.group === group.id)
+  const missing = app.use((client) => client.missing)
+  const isListed = (entry) => entry.link === link || (isCopy && entry.from === person.permalink && isCarrier(entry))
   // docs/protocol.md, 9.1: the reference to a pruned record has index 0, and its link may be unknown.
   const isGone = (entry) =>
     entry.link === link || entry.link === unknownLink || ((group || isCopy) && (entry.index === 0 || isCarrier(entry)))
@@ -89,7 +84,7 @@ function checkAbsent(world, device, message, isFinal) {
     return void device.excused.add(message)
   }
   const reason = entitlement(model, device, message)
-  if (!reason || device.excused.has(message) || isBeyondOldClient(model, device, message)) return
+  if (!reason || device.excused.has(message)) return
   const notices = noticesOf(model, device, message)
   const losses = permittedLosses(model, device, message)
   const mayHaveDisappeared = hasExpired ? reason === 'handover' || device.marks.has('wrong-clock') : hasExpiredLocally
@@ -122,7 +117,7 @@ function checkPresent(world, device, message, shown) {
     report('post-by-outsider', 'although its author had been removed')
   if (shown.from !== message.sender.person.permalink || !shown.private)
     report('wrong-attribution', 'with wrong details')
-  const isListed = device.app.use((client) => client.missing)?.some(({ link }) => link === shown.link)
+  const isListed = device.app.use((client) => client.missing).some(({ link }) => link === shown.link)
   if (isListed) report('missing-but-shown', 'and also lists it as missing')
 }
 

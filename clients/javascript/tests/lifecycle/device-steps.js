@@ -4,7 +4,6 @@ import { dayMs } from './calendar.js'
 import { heldBy } from './delivery.js'
 import { prepareErasure } from './group-steps.js'
 import { interruptible } from './interruptions.js'
-import { lacksSnapshot } from './mixed.js'
 import { isLateInvitation } from './rules.js'
 
 /**
@@ -72,17 +71,16 @@ async function addInvitation(world, inviter, fields) {
     { writesMax: 20, resultOf: () => removeUnreturned(world, inviter) }
   )
   const key = (await app.client.lookup(person.permalink)).devices.at(-1)
-  const { isDegraded } = inviter
-  return world.addDevice(person, 'invited', { state: 'invited', invitation, key, inherited, isDegraded, ...fields })
+  return world.addDevice(person, 'invited', { state: 'invited', invitation, key, inherited, ...fields })
 }
 
 /** @param {World} world */
 export async function invite(world) {
   const inviter = pickDevice(world, ({ person }) => listed(world, person).length < devicesEach)
   if (!inviter) return false
-  const delay = inviter.isOld ? 0 : world.random.pick([0, 0, 0, 5, 35])
+  const delay = world.random.pick([0, 0, 0, 5, 35])
   await act(world, inviter, `makes an invitation for use in ${delay} days`, () =>
-    addInvitation(world, inviter, { awayUntil: world.day + delay, ...(delay > 0 && { isOld: false }) })
+    addInvitation(world, inviter, { awayUntil: world.day + delay })
   )
   await useInvitations(world)
 }
@@ -95,7 +93,6 @@ export async function useInvitations(world) {
       Object.assign(device, { state: 'usable', joinedAt: model.now })
       const isLate = isLateInvitation(model, device)
       device.marks.add(isLate ? 'late-invitation' : 'invited')
-      device.isDegraded ||= isLate && lacksSnapshot(model, device)
       await interruptible(world, device, 'open', () => world.open(device, { identity: device.invitation }), {
         writesMax: 30
       })
@@ -173,7 +170,6 @@ async function recoverPerson(world, person) {
   await world.step(`${name} is recovered${isFull ? ' with a full device list' : ''}${removal}`, async () => {
     const device = world.addDevice(person, 'recovered', { recoveryKey, inherited: recoveryKey.history })
     device.marks.add(recoveryKey.hasHistory ? 'recovered-with-history' : 'recovered')
-    device.isDegraded = lacksSnapshot(model, device)
     await interruptible(world, device, 'open', () => world.open(device, { recoveryKey: recoveryKey.text }), {
       writesMax: 30
     })
@@ -210,7 +206,7 @@ export async function recoverWithFullList(world) {
 
 /** @param {World} world */
 export async function backUp(world) {
-  const device = pickDevice(world, ({ isOld, backup }) => !isOld && !backup)
+  const device = pickDevice(world, ({ backup }) => !backup)
   if (!device) return false
   await act(world, device, 'is backed up', () => {
     const held = new Set(heldBy(world, device).keys())
@@ -237,7 +233,6 @@ export async function restore(world) {
       backup: undefined
     })
     device.marks.add('restored')
-    device.isDegraded ||= lacksSnapshot(model, device)
     for (const message of model.messages.values()) if (message.sender === device) message.isQueued = false
     await world.open(device)
   })
@@ -254,7 +249,7 @@ export async function goAway(world) {
 
 /** @param {World} world */
 export async function setWrongClock(world) {
-  const device = pickDevice(world, ({ isOld }) => !isOld)
+  const device = pickDevice(world)
   if (!device) return false
   const [skew, days] = [world.random.pick([-400, -40, -9, 9, 40, 400]), world.random.pick([0, 1, 1, 30])]
   await world.step(`${device.name} starts with a clock that is off by ${skew} days, for ${days} days`, async () => {

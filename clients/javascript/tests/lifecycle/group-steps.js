@@ -14,8 +14,8 @@ import { groupsWithDeletedChanges } from './rules.js'
 const groupsMax = 3
 
 /** Whether the device must know the present members. @param {World} world @param {Device} device @param {Group} group */
-export const knows = ({ model, day }, { isDegraded, person }, group) =>
-  !isDegraded && !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person, day).includes(group)
+export const knows = ({ model, day }, { person }, group) =>
+  !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person, day).includes(group)
 
 const viewOf = (client, group) => client.groups.find(({ id }) => id === group.id)
 
@@ -25,7 +25,7 @@ const pickKnowing = (world, group, fits) => pickDevice(world, (each) => fits(eac
 /** @param {World} world */
 export async function createGroup(world) {
   const { model, random } = world
-  const device = pickDevice(world, ({ isDegraded }) => !isDegraded)
+  const device = pickDevice(world)
   if (!device || model.livingGroups.length >= groupsMax) return false
   const { person: owner } = device
   const others = model.livingPeople.filter((person) => person !== owner && random.chance(0.75))
@@ -81,42 +81,23 @@ function record(world, group, { kind, person, title }) {
   if (device) world.keptStores.push({ device, stored: new Map(device.app.stored) })
 }
 
-/** With older clients, the creator stays an admin. @param {World} world @param {Group} group @param {Device} device @returns {Change | undefined} */
+/** @param {World} world @param {Group} group @param {Device} device @returns {Change | undefined} */
 function pickChange(world, group, device) {
   const { model, random } = world
   const person = pickOther(world, device)
   if (!model.membersOf(group).includes(person)) return { kind: 'add', person }
-  if (!device.isCurrent || world.libraries.old?.hasSnapshots === false)
-    return group.everAdmins.size === 1 ? { kind: 'remove', person } : undefined
-  if (random.chance(0.15) || (world.isMixed && person === group.owner))
-    return { kind: 'name', title: model.newSecret() }
+  if (random.chance(0.15)) return { kind: 'name', title: model.newSecret() }
   if (random.chance(0.45)) return { kind: 'remove', person }
   if (group.admins.has(person)) return { kind: 'demote', person }
-  return model.devicesOf(person).some(({ isCurrent, state }) => isCurrent && state === 'usable')
-    ? { kind: 'promote', person }
-    : undefined
-}
-
-/** Older clients follow other admins only through a current device of the creator. @param {World} world @param {Group} group */
-async function wakeCreator(world, group) {
-  if (!world.isMixed || group.everAdmins.size === 1) return true
-  const device = pickKnowing(world, group, ({ person, isCurrent }) => person === group.owner && isCurrent)
-  if (device) await wake(world, [device])
-  return Boolean(device)
+  return model.devicesOf(person).some(({ state }) => state === 'usable') ? { kind: 'promote', person } : undefined
 }
 
 /** @param {World} world */
 export async function changeGroup(world) {
   const group = world.random.pick(world.model.livingGroups)
-  const device =
-    group &&
-    pickKnowing(
-      world,
-      group,
-      ({ person, isCurrent }) => group.admins.has(person) && (isCurrent || group.everAdmins.size === 1)
-    )
+  const device = group && pickKnowing(world, group, ({ person }) => group.admins.has(person))
   const change = device && pickChange(world, group, device)
-  if (!change || !(await wakeCreator(world, group))) return false
+  if (!change) return false
   const action = async (client) => {
     // An admin acts on what the app shows.
     if (!viewOf(client, group) || holds(viewOf(client, group), change)) await world.settle()
@@ -133,12 +114,11 @@ export async function changeGroup(world) {
 /** Each change must hold in the end, unless the other one contradicts it. @param {World} world */
 export async function changeConcurrently(world) {
   const group = world.random.pick(world.model.livingGroups.filter(({ admins }) => admins.size > 1))
-  const pick = (not) =>
-    pickKnowing(world, group, ({ person, isCurrent }) => isCurrent && group.admins.has(person) && person !== not)
+  const pick = (not) => pickKnowing(world, group, ({ person }) => group.admins.has(person) && person !== not)
   const first = group && pick(undefined)
   const devices = [first, first && pick(first.person)]
   const changes = devices.map((device) => device && pickChange(world, group, device))
-  if (!changes.every(Boolean) || !(await wakeCreator(world, group))) return false
+  if (!changes.every(Boolean)) return false
   await wake(world, devices)
   await world.step(
     `in ${group.name} at once, ${devices.map(({ name }, i) => `${name}: ${describe(changes[i])}`).join(', and ')}`,
@@ -170,23 +150,23 @@ function successorOf({ model }, group, { app }) {
     .find(Boolean)
 }
 
-/** A current device of an admin, even if it is away. @param {World} world @param {Group} group */
+/** A device of an admin, even if it is away. @param {World} world @param {Group} group */
 const adminDeviceOf = (world, group) =>
   world.model.devices.find(
-    (each) => each.state === 'usable' && each.isCurrent && group.admins.has(each.person) && knows(world, each, group)
+    (each) => each.state === 'usable' && group.admins.has(each.person) && knows(world, each, group)
   )
 
 /** @param {World} world */
 export async function leaveGroup(world) {
   const { model } = world
   const group = world.random.pick(model.livingGroups)
-  const members = group ? model.membersOf(group).filter((person) => !world.isMixed || person !== group.owner) : []
+  const members = group ? model.membersOf(group) : []
   const device = pickKnowing(world, group, ({ person }) => members.includes(person))
   if (!device) return false
   // A leave with an outdated count takes effect for the others when an admin reads it. The model needs that before the next post.
   const needsAdmin = device.person.missedRemovals.has(group)
   const admin = needsAdmin && adminDeviceOf(world, group)
-  if (needsAdmin && !(admin && device.isCurrent)) return false
+  if (needsAdmin && !admin) return false
   await wake(world, [device])
   const isLastAdmin = group.admins.size === 1 && group.admins.has(device.person)
   const successor = isLastAdmin && successorOf(world, group, device)
@@ -217,7 +197,7 @@ export async function prepareErasure(world, erased) {
   return async () => {
     for (const group of groups) {
       const deviceOf = (person) => world.online.find((each) => each.person === person && knows(world, each, group))
-      const isFollowed = !world.isMixed && world.model.livingPeople.every(deviceOf)
+      const isFollowed = world.model.livingPeople.every(deviceOf)
       group.admins.delete(erased)
       for (const ended of group.memberships.filter(({ leftAt }) => leftAt < Infinity))
         ended.erasedFor = world.model.people.filter(({ onlineAt }) => onlineAt < ended.leftAt)

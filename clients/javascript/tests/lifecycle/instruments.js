@@ -71,7 +71,7 @@ function instrumentConnection({ prototype }) {
   }
 }
 
-/** Loads a checkout of the client, once for each directory. @param {string} directory */
+/** Loads a checkout of the client. @param {string} directory */
 export async function loadClient(directory) {
   const modules = ['node', 'connection', 'crypto', 'box', 'capnp', 'schema', 'envelope']
   const [{ Signet }, { Connection }, crypto, box, capnp, schema, envelope] = await Promise.all(
@@ -84,10 +84,8 @@ export async function loadClient(directory) {
     const { signingKey, bodies } = capnp.decode(schema.batch, bytes)
     return bodies.map((body) => ({ ...envelope.readBody(body), signingKey }))
   }
-  const hasSnapshots = 'missing' in Signet.prototype // Both came with release 0.3.0.
   return {
     Signet,
-    hasSnapshots,
     readBatch,
     readingPair: crypto.readingPair,
     openBox: box.openBox,

@@ -12,7 +12,7 @@ import { act, pickDevice, pickOther, wake } from './actors.js'
 export async function interruptible(world, device, name, call, { resultOf, writesMax = 6, chance = 0.3 } = {}) {
   const { app } = device
   const { random } = world
-  if (!device.isCurrent || !random.chance(chance)) return app.use(call)
+  if (!random.chance(chance)) return app.use(call)
   const [writes, isDurable] = [Math.floor(random.next() * writesMax), random.chance(0.5)]
   world.model.steps.at(-1).text += `, and crashes ${isDurable ? 'after' : 'before'} write ${writes + 1}`
   app.crashAfter(writes, isDurable)
@@ -33,9 +33,9 @@ export async function interruptible(world, device, name, call, { resultOf, write
 
 /** Calls that the model does not follow, so they are checked here. @param {World} world */
 export async function interruptOtherCall(world) {
-  const device = pickDevice(world, ({ isCurrent }) => isCurrent)
+  const device = pickDevice(world)
   const other = device && pickOther(world, device)
-  const reader = pickDevice(world, ({ person, isOld }) => person === other && !isOld)
+  const reader = pickDevice(world, ({ person }) => person === other)
   if (!reader) return false
   await wake(world, [reader])
   const name = world.random.pick([

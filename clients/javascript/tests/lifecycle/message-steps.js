@@ -74,7 +74,7 @@ export async function writeObject(world) {
   const { model, random } = world
   const versions = model.objects.length < objectsMax && random.chance(0.6) ? [] : random.pick(model.objects)
   const parties = versions?.length > 0 ? [versions[0].sender.person, versions[0].recipient] : undefined
-  const sender = pickDevice(world, ({ person, isOld }) => !isOld && (!parties || parties.includes(person)))
+  const sender = pickDevice(world, ({ person }) => !parties || parties.includes(person))
   if (!versions || !sender || parties?.some(({ erasedAt }) => erasedAt < Infinity)) return false
   // Retention may have deleted an older object, after which its version numbers do not continue.
   const age = parties ? world.day - model.dayOf(model.acceptedAt(versions[0])) : 0
@@ -91,7 +91,7 @@ export async function writeObject(world) {
 /** @param {World} world */
 export async function crashWhileSending(world) {
   const { model, random } = world
-  const route = pickRoute(world, ({ isOld }) => !isOld)
+  const route = pickRoute(world)
   if (!route) return false
   const message = model.addMessage(route)
   const { sender, group, recipient, text } = message
@@ -122,7 +122,7 @@ export async function crashWhileSending(world) {
 
 /** @param {World} world */
 export async function setContact(world) {
-  const device = pickDevice(world, ({ isDegraded }) => !isDegraded)
+  const device = pickDevice(world)
   if (!device) return false
   const { contacts } = device.person
   const other = pickOther(world, device)

@@ -38,9 +38,6 @@
  * @property {Set<Message>} opened the files that it has opened
  * @property {{ stored: Map<string, string>, held: Set<Message>, takenAt: number }} [backup]
  * @property {Set<string>} marks what has happened to it, for the description of findings
- * @property {boolean} isCurrent whether it runs the client under test
- * @property {boolean} isOld whether it runs release 0.2.0
- * @property {boolean} isDegraded see mixed.js
  *
  * @typedef {object} Group
  * @property {string} name
@@ -136,7 +133,7 @@ export class Model {
     return person
   }
 
-  /** @param {Pick<Device, 'person' | 'app' | 'origin' | 'isOld' | 'isCurrent'> & Partial<Device>} fields */
+  /** @param {Pick<Device, 'person' | 'app' | 'origin'> & Partial<Device>} fields */
   addDevice(fields) {
     /** @type {Device} */
     const device = {
@@ -155,8 +152,7 @@ export class Model {
       held: new Set(),
       excused: new Set(),
       opened: new Set(),
-      marks: new Set(fields.isCurrent ? [] : ['old-client']),
-      isDegraded: false,
+      marks: new Set(),
       ...fields
     }
     this.devices.push(device)

@@ -101,17 +101,6 @@ export function entitlement(model, device, message) {
 const isErased = ({ sender, recipient }) => [sender.person, recipient].some((each) => each?.erasedAt < Infinity)
 
 /**
- * Whether a member who may have made the key of a post was erased, which deleted the message with that key. An older client does not
- * repeat another member's key.
- * @param {Model} model @param {Message} message
- */
-function mayKeyBeErased(model, message) {
-  const wasErased = (/** @type {{ person: Person }} */ { person }) =>
-    person.erasedAt < Infinity && isAddressed(model, message, person, 'possibly')
-  return !message.sender.isCurrent && message.group.memberships.some(wasErased)
-}
-
-/**
  * The reasons for which the rules permit an entitled device to lack a message. Each requires that the app is told.
  * @param {Model} model @param {Device} device @param {Message} message
  * @returns {('deleted' | 'no-key' | 'incomplete-handover')[]}
@@ -131,7 +120,7 @@ export function permittedLosses(model, device, message) {
   const losses = []
   if (age > ttl || today > message.expiresDay || isErased(message)) losses.push('deleted')
   // Retention also deletes the message with the group key, which is older than the posts that use it.
-  const mayKeyBeDeleted = message.group && (age + groupKeyDays > ttl || mayKeyBeErased(model, message))
+  const mayKeyBeDeleted = message.group && age + groupKeyDays > ttl
   if (isRestored || mayKeyBeDeleted || isChangeUnknown(model, message, device.person, 'joinedAt')) losses.push('no-key')
   return /** @type {any} */ (losses)
 }
@@ -152,7 +141,7 @@ export function mustOpenFile(model, device, message) {
   if (!mayBeDeleted(model, message)) return true
   const at = model.acceptedAt(message)
   const holdsIt = device.person !== message.sender.person && device.joinedAt < at && device.restoredAt < at
-  return holdsIt && !device.isOld && !isErased(message) && model.dayOf(model.now) - model.dayOf(at) < fileHoldDays
+  return holdsIt && !isErased(message) && model.dayOf(model.now) - model.dayOf(at) < fileHoldDays
 }
 
 /**

@@ -10,7 +10,7 @@ import { retentionOf } from './calendar.js'
 /** @typedef {import('./cohort.js').Result} Result */
 
 const usage = `Usage: SIGNET_BINARY=PATH node tests/lifecycle/run.js [--from SEED] [--seeds N] [--jobs J]
-         [--client DIR] [--old-client DIR] [--old-share FRACTION] [--brief] [--repeat N]`
+         [--client DIR] [--brief] [--repeat N]`
 const seedsEachNode = 50
 
 /** @param {string} text @returns {never} */
@@ -21,7 +21,7 @@ function refuse(text) {
 
 function parseOptions() {
   const text = /** @type {const} */ ({ type: 'string' })
-  const options = { from: text, seeds: text, jobs: text, client: text, 'old-client': text, 'old-share': text }
+  const options = { from: text, seeds: text, jobs: text, client: text }
   try {
     return parseArgs({ options: { ...options, repeat: text, brief: { type: 'boolean' } } }).values
   } catch (error) {
@@ -40,16 +40,11 @@ function readOptions() {
   const checkout = (path) =>
     existsSync(join(path, 'src/node.js')) ? resolve(path) : refuse(`${path} has no src/node.js`)
   const client = checkout(values.client ?? fileURLToPath(new URL('../..', import.meta.url)))
-  const oldClient = values['old-client'] && checkout(values['old-client'])
-  const oldShare = Number(values['old-share'] ?? (oldClient ? 0.3 : 0))
-  if (!(oldShare >= 0 && oldShare <= 1)) refuse('--old-share must be between 0 and 1')
-  if (oldShare > 0 && !oldClient) refuse('--old-share needs --old-client')
-  if (oldClient === client) refuse('--old-client must be another directory than the client under test')
   const binary = resolve(process.env.SIGNET_BINARY ?? refuse('SIGNET_BINARY must name the signet program'))
   const from = integer('from', 1, 0)
   const repeat = integer('repeat', 1, 1)
   const seeds = Array.from({ length: integer('seeds', 10, 1) * repeat }, (_, i) => from + Math.floor(i / repeat))
-  return { seeds, jobs: integer('jobs', 2, 1), isBrief: values.brief, job: { binary, client, oldClient, oldShare } }
+  return { seeds, jobs: integer('jobs', 2, 1), isBrief: values.brief, job: { binary, client } }
 }
 
 /** Seeds can share a node if they have the same retention rules. @param {number[]} seeds */

@@ -57,7 +57,7 @@ export class KeySearch {
 
   #pairOf(/** @type {string} */ secret) {
     if (!this.#pairs.has(secret)) {
-      const { readingPair, nameOfKey } = this.#world.libraries.current
+      const { readingPair, nameOfKey } = this.#world.library
       const bytes = Buffer.from(secret, 'hex')
       const pair = readingPair(bytes)
       this.#pairs.set(secret, { pair, key: Buffer.from(pair.publicKey).toString('hex'), name: nameOfKey(bytes) })
@@ -83,9 +83,9 @@ export class KeySearch {
 
   /** Every box that was published, under each name by which its head refers to a key (docs/protocol.md, 16.3). */
   #indexBoxes() {
-    const { batches, libraries } = this.#world
+    const { batches, library } = this.#world
     const boxes = new Map()
-    for (const place of batches.flatMap(libraries.current.readBatch)) {
+    for (const place of batches.flatMap(library.readBatch)) {
       const { type, body } = place.object
       if (type !== 'Say' && type !== 'signet.private') continue
       const bytes =
@@ -104,7 +104,7 @@ export class KeySearch {
     if (results.has(secret)) return results.get(secret)
     const { pair } = this.#pairOf(secret)
     try {
-      const { bytes } = this.#world.libraries.current.openBox(box.bytes, box.place, {
+      const { bytes } = this.#world.library.openBox(box.bytes, box.place, {
         pairs: [pair],
         ofGroup: pair.secret
       })

@@ -1,7 +1,6 @@
 import { Activity } from './activity.js'
 import { App } from './app.js'
 import { retentionOf } from './calendar.js'
-import { hasMissedControlMessages } from './mixed.js'
 import { Model } from './model.js'
 import { Random } from './random.js'
 import { groupsWithDeletedChanges } from './rules.js'
@@ -10,7 +9,6 @@ import { containsPlaintext } from './secrecy.js'
 /**
  * @typedef {import('./model.js').Device} Device
  * @typedef {import('./instruments.js').Library} Library
- * @typedef {{ current: Library, old?: Library, oldShare: number }} Libraries
  * @typedef {{ code: string, circumstances: string[], step: number, detail: string }} Finding
  */
 
@@ -30,15 +28,13 @@ export class World {
   #batchesAtInboxEnd = new WeakMap()
   #endIndex = 0
 
-  /** @param {number} seed @param {import('./server.js').Server} server @param {Libraries} libraries */
-  constructor(seed, server, libraries) {
+  /** @param {number} seed @param {import('./server.js').Server} server @param {Library} library */
+  constructor(seed, server, library) {
     this.seed = seed
     this.server = server
-    this.libraries = libraries
+    this.library = library
     this.random = new Random(seed)
     this.model = new Model(retentionOf(seed))
-    /** An older client limits what admins can do, so with release 0.3.0, half of the seeds have none. */
-    this.isMixed = Boolean(libraries.old) && (!libraries.old.hasSnapshots || seed % 4 >= 2)
   }
 
   get day() {
@@ -71,12 +67,7 @@ export class World {
 
   /** @param {import('./model.js').Person} person @param {Device['origin']} origin @param {Partial<Device>} [fields] */
   addDevice(person, origin, fields) {
-    const { current, old, oldShare } = this.libraries
-    const mayBeOlder = this.isMixed && (old.hasSnapshots || (origin !== 'recovered' && fields?.isOld !== false))
-    const isCurrent = !(this.random.chance(oldShare) && mayBeOlder)
-    if (!isCurrent) this.count('old devices')
-    const app = new App(this, isCurrent ? current : old)
-    return this.model.addDevice({ person, origin, app, ...fields, isCurrent, isOld: !isCurrent && !old.hasSnapshots })
+    return this.model.addDevice({ person, origin, app: new App(this, this.library), ...fields })
   }
 
   /**
@@ -89,7 +80,6 @@ export class World {
     if (app.client) return
     if (this.day >= device.skewUntil) app.skew = 0
     device.latestLocalDay = Math.max(device.latestLocalDay, this.day + app.skew)
-    device.isDegraded ||= hasMissedControlMessages(this.model, device)
     this.#noteDeletedChanges(device.person)
     // Marks add a message for each message and reader, so only one person sends them.
     await app.open({ marks: device.person === this.model.people[0], ...options })

@@ -120,10 +120,8 @@ export class Year {
   async #check(device, isFinal) {
     const { world } = this
     const held = checkDelivery(world, device, isFinal)
-    if (!device.isDegraded) {
-      checkContacts(world, device)
-      checkGroups(world, device)
-    }
+    checkContacts(world, device)
+    checkGroups(world, device)
     // A device that holds back its acknowledgement for a file has not read its inbox as far as the node knows.
     const holdsFile =
       world.model.retention && [...held.keys()].some((each) => each.openDay >= 0 && !device.opened.has(each))
