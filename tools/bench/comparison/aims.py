@@ -17,14 +17,6 @@ class Aim:
 
 Results = dict[Aim, list[float]]  # The ratio of each round.
 
-CLUSTER_CPU = Aim("Three nodes, one message at a time: CPU time against 0.3.0", 0.6, True)
-LATENCY_AT_LEADER = Aim("The same: ack p50 at the leader", 0.75, True)
-LATENCY_AT_FOLLOWER = Aim("The same: ack p50 at a follower", 0.75, True)
-DELIVERY = Aim("The same: delivery p50 at the leader", 0.5, True)
-MANY_SENDERS = Aim("Three nodes, single messages from 50 senders: rate against 0.3.0", 1.25)
-BATCHES_IN_CLUSTER = Aim("Three nodes, batches of 64: rate against 0.3.0", 0.95)
-BATCHES = Aim("One node, batches of 64: rate against 0.3.0", 0.95)
-CLIENT_CPU = Aim("JavaScript client: CPU time for each request against 0.3.0", 0.5, True)
 REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 2.5)
 ONE_WORKFLOW = Aim("One workflow of 200 steps: rate against Restate", 1)
 MANY_WORKFLOWS = Aim("50 workflows of 20 steps: rate against Restate", 2)
@@ -34,14 +26,6 @@ TABLE_ROW = Aim("Changing a row of a 1 GiB table: rate against changing 1 KiB of
 UPLOAD = Aim("Synced plaintext file upload: rate against nginx", 0.5)
 DOWNLOAD = Aim("Synced plaintext file download: rate against nginx", 0.5)
 ALL = (
-    CLUSTER_CPU,
-    LATENCY_AT_LEADER,
-    LATENCY_AT_FOLLOWER,
-    DELIVERY,
-    MANY_SENDERS,
-    BATCHES_IN_CLUSTER,
-    BATCHES,
-    CLIENT_CPU,
     REQUESTS,
     ONE_WORKFLOW,
     MANY_WORKFLOWS,

@@ -32,6 +32,6 @@ def deploy(node: Signet, name: str) -> str:
     return wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
 
 
-def measure(name: str, load: Load, client: pathlib.Path = CLIENT) -> dict[str, float]:
+def measure(name: str, load: Load) -> dict[str, float]:
     with Signet() as node:
-        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", client, node.ws, deploy(node, name)], load, node.process.pid)
+        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", CLIENT, node.ws, deploy(node, name)], load, node.process.pid)

@@ -1,6 +1,5 @@
-"""The section `cluster`: three Signet nodes against a JetStream stream with three replicas, and against BASELINE."""
+"""The section `cluster`: three Signet nodes against a JetStream stream with three replicas."""
 import dataclasses
-import os
 import subprocess
 import tempfile
 from typing import Any, Callable
@@ -11,11 +10,9 @@ from . import aims
 from .figures import Run, column, median, print_table, ratios, spread
 from .plan import Plan, say
 from .programs import PEERS, install_peer
-from .release import baseline
 from .servers import BATCH, SIZE, ThreeNodes, bench, verified
 
 SIGNET, SYNCED, UNSYNCED = SIDES = ("Signet", "JetStream, synced", "JetStream, not synced")
-EARLIER = "Signet, baseline"
 NATS = PEERS / "nats-server"
 
 
@@ -28,7 +25,7 @@ class Workload:
     at_follower: bool = False
 
     def window(self, side: str) -> int:
-        return self.windows[SIDES.index(SIGNET if side == EARLIER else side)]
+        return self.windows[SIDES.index(side)]
 
 
 AT_LEADER = Workload("at the leader")
@@ -64,7 +61,7 @@ def start_jetstream(synced: bool) -> JetStream:
 def servers_of(side: str) -> Any:
     if side in (SYNCED, UNSYNCED):
         return start_jetstream(side == SYNCED)
-    return ThreeNodes(baseline() if side == EARLIER else None)
+    return ThreeNodes()
 
 
 def measure(side: str, plan: Plan) -> dict[Workload, Run]:
@@ -111,40 +108,13 @@ def rate_row(figures: Figures, side: str, work: Workload) -> dict[str, str]:
     }
 
 
-def compare_with_baseline(figures: Figures) -> aims.Results:
-    paths = {
-        "Rate": ["acked_per_s"],
-        "Ack p50": ["ack", "p50_us"],
-        "Delivery p50": ["end_to_end", "p50_us"],
-        "CPU": ["servers_us"],
-    }
-
-    def ratio(work: Workload, subject: str) -> list[float]:
-        return against(EARLIER, figures, SIGNET, work, *paths[subject])
-
-    print_table(
-        [
-            {"× baseline": work.title, **{subject: median(ratio(work, subject), 2) for subject in paths}}
-            for work in LATENCIES + RATES
-        ]
-    )
-    return {
-        aims.CLUSTER_CPU: ratio(AT_LEADER, "CPU"),
-        aims.LATENCY_AT_LEADER: ratio(AT_LEADER, "Ack p50"),
-        aims.LATENCY_AT_FOLLOWER: ratio(AT_FOLLOWER, "Ack p50"),
-        aims.DELIVERY: ratio(AT_LEADER, "Delivery p50"),
-        aims.MANY_SENDERS: ratio(MANY_SENDERS, "Rate"),
-        aims.BATCHES_IN_CLUSTER: ratio(ONE_PAIR, "Rate"),
-    }
-
-
 def run(plan: Plan) -> aims.Results:
     print("\nThe peer is", subprocess.check_output([NATS, "--version"], text=True).strip().replace(": v", " ") + ".")
-    rounds = plan.alternate((EARLIER, *SIDES) if "BASELINE" in os.environ else SIDES, lambda side: measure(side, plan))
+    rounds = plan.alternate(SIDES, lambda side: measure(side, plan))
 
     def figures(side: str, work: Workload, *path: str) -> list[float]:
         return column((each[work] for each in rounds[side]), *path)
 
     print_table([latency_row(figures, side, work) for work in LATENCIES for side in SIDES])
     print_table([rate_row(figures, side, work) for work in RATES for side in SIDES])
-    return compare_with_baseline(figures) if EARLIER in rounds else {}
+    return {}

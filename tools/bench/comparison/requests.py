@@ -1,6 +1,4 @@
 """The section `requests`: users ask a counter and wait for the reply, on Signet and on Restate."""
-import os
-import pathlib
 from typing import Callable
 
 from . import aims, python_bots, restate
@@ -47,10 +45,4 @@ def compare(name: str, plan: Plan, load: Load) -> list[float]:
 
 
 def run(plan: Plan) -> aims.Results:
-    load = Load(3 * plan.seconds)
-    results = {aims.REQUESTS: compare("counter", plan, load)}
-    if earlier := os.environ.get("BASELINE_CLIENT"):
-        clients = [python_bots.CLIENT, pathlib.Path(earlier)]
-        this, other = plan.alternate(clients, lambda client: python_bots.measure("counter", load, client)).values()
-        results[aims.CLIENT_CPU] = ratios(column(this, "client_us"), column(other, "client_us"))
-    return results
+    return {aims.REQUESTS: compare("counter", plan, Load(3 * plan.seconds))}

@@ -58,26 +58,18 @@ class Signet(Node):
     def start(self, timeout: float = 60) -> None:
         super().start(timeout)
         wait_for("the admin socket", (self.data / "admin.sock").exists)
-        self.lift_quotas(check=False)  # A release without quotas refuses this, and does not need it.
+        self.lift_quotas()
 
 
 class ThreeNodes(Cluster):
-    default_policy: dict[str, str] = {}  # `program` may be too old for the key
-
-    def __init__(self, program: str | None = None) -> None:
-        self.program = program
+    def __init__(self) -> None:
         super().__init__(
             "abc", {"node": {"echo_bot": False}, "limits": LIMITS_FOR_LOAD, "storage": {"map_bytes": 16 << 30}}
         )
 
     def start(self, tries: int = 3) -> None:
-        for each in self.members:
-            each.program = self.program
         super().start(tries)
-        # Until the feature level has risen, the nodes run the protocol of an earlier release.
-        wait_for("the feature level", lambda: all(each.replica().get("level", 0) >= 2 for each in self.members))
-        self.signet("member", "admission", "open", "--data", self.leader().data)
-        self.leader().lift_quotas(check=False)
+        self.leader().lift_quotas()
 
 
 def verified(run: dict[str, Any]) -> dict[str, Any]:
