@@ -8,6 +8,7 @@
 #include "actors/bots/sandbox/program_archive.hpp"
 #include "checkpoint_lines.hpp"
 #include "row_lines.hpp"
+#include "messages/util/child_process.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -122,14 +123,6 @@ std::vector<std::string> enter_own_directory(const std::string& path) {
 }
 
 } // namespace
-
-std::vector<char*> exec_pointers(std::vector<std::string>& words) {
-  std::vector<char*> out;
-  for (auto& word : words)
-    out.push_back(word.data());
-  out.push_back(nullptr);
-  return out;
-}
 
 /// What the operator tells a bot: BOT_HTTP_LOOKUP__… for http_lookup. Two lines, so that a bot http does not see them.
 std::string variables_of(std::string_view bot) {

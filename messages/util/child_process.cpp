@@ -13,12 +13,6 @@
 namespace signet {
 namespace {
 
-std::vector<char*> null_terminated(std::vector<std::string>& texts) {
-  std::vector<char*> out(texts.size() + 1);
-  std::ranges::transform(texts, out.begin(), [](std::string& each) { return each.data(); });
-  return out;
-}
-
 void pass_descriptors(posix_spawn_file_actions_t& files, const std::vector<passed_descriptor>& descriptors) {
   int highest = STDERR_FILENO;
   for (const auto& each : descriptors) {
@@ -44,12 +38,18 @@ void reset_signals(posix_spawnattr_t& how, bool is_isolated) {
 
 } // namespace
 
+std::vector<char*> exec_pointers(std::vector<std::string>& words) {
+  std::vector<char*> out(words.size() + 1);
+  std::ranges::transform(words, out.begin(), [](std::string& each) { return each.data(); });
+  return out;
+}
+
 result<pid_t> spawn_process(spawn_request request) {
   std::vector<std::string> assignments;
   if (request.variables)
     for (const auto& [name, content] : *request.variables)
       assignments.emplace_back(name).append("=").append(content);
-  const auto arguments = null_terminated(request.words), variables = null_terminated(assignments);
+  const auto arguments = exec_pointers(request.words), variables = exec_pointers(assignments);
   posix_spawn_file_actions_t files;
   ::posix_spawn_file_actions_init(&files);
   pass_descriptors(files, request.descriptors);

@@ -11,6 +11,9 @@
 
 namespace signet {
 
+/// The null-terminated array that exec and posix_spawn take. It points into `words`.
+std::vector<char*> exec_pointers(std::vector<std::string>& words);
+
 struct passed_descriptor {
   int ours = -1; ///< negative: /dev/null
   int theirs = 0;

@@ -37,8 +37,8 @@ rooms = {
     "lmdb.h": (r"^storage/lmdb/", r"^tests/support/living_keys\.hpp$"),
     "raft.h": (r"^storage/raft/",),
     "xxhash.h": (r"^storage/lmdb/",),
-    "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/", r"^tools/bench/"),
-    "sodium": (r"^messages/envelope/", r"^messages/seams\.cpp$", r"^storage/lmdb/",
+    "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/"),
+    "sodium": (r"^messages/envelope/", r"^messages/(seams|bytes|util/base64)\.cpp$", r"^storage/lmdb/",
                r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
     "seccomp.h": (r"^actors/bots/sandbox/",),
 }

@@ -38,8 +38,6 @@ descriptor hold_program(const std::string& name, bytes_view program);
 
 /// Which files tell how names are looked up. A program may read those that stood when it began, and none that has taken their place.
 std::string name_files_now();
-/// The null-terminated array that exec and posix_spawn take. It points into `words`.
-std::vector<char*> exec_pointers(std::vector<std::string>& words);
 /// The prefix of the node's environment variables that a bot sees.
 std::string variables_of(std::string_view bot);
 /// The descriptor on which the program must be open in the new process: a file, or the directory of an unpacked_program.
