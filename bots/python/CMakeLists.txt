@@ -8,6 +8,7 @@ add_custom_command(OUTPUT "${bot}"
   COMMAND "${CMAKE_COMMAND}" -E make_directory packed/signet_bot
   COMMAND "${CMAKE_COMMAND}" -E copy ${counter} packed
   COMMAND "${CMAKE_COMMAND}" -E copy ${module} packed/signet_bot
+  COMMAND "${SIGNET_PYTHON}" -m compileall -q -b -s packed --invalidation-mode unchecked-hash packed
   COMMAND "${SIGNET_PYTHON}" -m zipapp packed --compress --main counter:bot.run --python "/usr/bin/env python3" --output "${bot}"
   DEPENDS ${counter} ${module} VERBATIM)
 add_custom_target(bot_python ALL DEPENDS "${bot}")

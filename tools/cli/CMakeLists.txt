@@ -1,18 +1,19 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 
-# The sources of the Python module, as initializers of {path, text}: bots/python_packaging.cpp.
+# The Python module and its bytecode, for bots/python_packaging.cpp.
 set(python ${PROJECT_SOURCE_DIR}/bots/python)
-file(GLOB module_sources CONFIGURE_DEPENDS ${python}/signet_bot*.py ${python}/signet_bot/*.py)
-set(initializers)
-foreach(source IN LISTS module_sources)
-  file(RELATIVE_PATH path ${python} ${source})
-  string(APPEND initializers "{\"${path}\",\n#include \"embedded/bots/python/${path}.inc\"\n},\n")
-endforeach()
-file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/embedded/python_module_sources.inc CONTENT "${initializers}")
+set(embed ${CMAKE_CURRENT_SOURCE_DIR}/bots/embed_python_module.py)
+set(embedded ${PROJECT_BINARY_DIR}/embedded/python_module.inc)
+file(GLOB module_sources CONFIGURE_DEPENDS ${python}/signet_bot/*.py)
+file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/embedded)
+add_custom_command(OUTPUT ${embedded}
+  COMMAND ${SIGNET_PYTHON} -I ${embed} ${embedded} ${python} ${module_sources}
+  DEPENDS ${embed} ${module_sources} ${SIGNET_PYTHON} VERBATIM)
+add_custom_target(signet_cli_python DEPENDS ${embedded})
 
 add_library(signet_cli STATIC ${sources})
-signet_embed_texts(signet_cli ${module_sources})
+add_dependencies(signet_cli signet_cli_python)
 target_include_directories(signet_cli PRIVATE "${PROJECT_BINARY_DIR}")
 target_link_libraries(signet_cli PUBLIC signet_gateway CLI11::CLI11 PRIVATE signet_flags)
 

@@ -1,6 +1,8 @@
 """A Python bot in the sandbox of a node: its threads and prints, the loading of its releases, and its replay."""
 import json
 import os
+import pathlib
+import shutil
 import socket
 import tempfile
 import unittest
@@ -41,6 +43,26 @@ async def wait(c):
 
 bot.run()
 """
+# It imports the module again, because a script has done that before its first line.
+REPORTS_COMPILED = """
+import importlib.util, os, sys
+import signet_bot
+
+def import_again(magic_number):
+    compiled.clear()
+    for name in [name for name in sys.modules if name.startswith("signet_bot")]:
+        del sys.modules[name]
+    importlib.util.MAGIC_NUMBER = importlib._bootstrap_external.MAGIC_NUMBER = magic_number
+    importlib.import_module("signet_bot.schedules").next_run
+    return sorted(os.path.basename(path) for path in compiled if "signet_bot/" in path)
+
+compiled, own = [], importlib.util.MAGIC_NUMBER
+sys.addaudithook(lambda event, arguments: event == "compile" and compiled.append(str(arguments[1])))
+under_another_python, here = import_again(b"none"), import_again(own)
+bot = signet_bot.Bot("plain")
+bot.on("text")(lambda c: c.reply(f"{here} {'schedules.py' in under_another_python}"))
+bot.run()
+"""
 CALLS_A_SERVICE = """#!/usr/bin/env python3
 import json, socket, sys
 if "--describe" in sys.argv:
@@ -59,6 +81,20 @@ class PythonDeployed(Sandboxed):
         self.assertEqual(self.answer("start"), "64 have met")
         self.wait_for_log("importing...done")
         self.wait_for_log("from C")
+
+    def test_the_module_is_compiled_only_if_it_was_changed_or_python_has_another_version(self):
+        self.start(Node())
+        (project := self.here / "project").mkdir()
+        (project / "bot.py").write_text(REPORTS_COMPILED)
+        for program in project / "bot.py", project:
+            self.deploy(program)
+            self.assertEqual(self.answer("which"), "[] True")
+        own_copy = project / "vendor/signet_bot"
+        shutil.copytree(pathlib.Path(__file__).resolve().parents[3] / "bots/python/signet_bot", own_copy)
+        with (own_copy / "values.py").open("a") as changed:
+            changed.write("# changed\n")
+        self.deploy(project)
+        self.assertEqual(self.answer("which"), "['values.py'] True")
 
     def write_release(self, name, start="pass"):
         (program := self.here / "plain.py").write_text(RELEASE.format(name=name, start=start))
