@@ -101,8 +101,7 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
   const auto steps = stored_journal(txn, bot, user, invocation).steps;
   if (has_journal && is_tell_or_call(cause))
     content.what = bots::as_signal(std::get<bots::actor_mail>(content.what), 0);
-  const auto start = bots::decide_turn_start(content.what, {.has_journals = true,
-                                                            .is_retry = true,
+  const auto start = bots::decide_turn_start(content.what, {.is_retry = true,
                                                             .is_deadline = has_journal && cause.timer == deadline_timer,
                                                             .has_journal = has_journal,
                                                             .last_step = steps.empty() ? nullptr : &steps.back(),

@@ -1,5 +1,4 @@
 #include "actors/bots/bot_core.hpp"
-#include "storage/views/level.hpp"
 
 #include <algorithm>
 
@@ -40,13 +39,7 @@ void bot_core::take(bot_event event, moment now) {
 
 std::vector<bot_order> bot_core::step(bot_event event, moment now) {
   take(std::move(event), now);
-  // All turns of an epoch have the same contract, so that a replay knows it.
-  if (phase_ == phase::working && !scene_.has_journals && !in_flight_ && scene_.reads.level() >= storage::level_of_journals) {
-    queue_.forget();
-    claim();
-  }
   if (phase_ == phase::working) {
-    scene_.has_checkpoints = scene_.has_checkpoints || (scene_.has_journals && scene_.reads.level() >= storage::level_of_checkpoints);
     hosts_.step();
     queue_.step();
     steps_.step();
@@ -108,7 +101,6 @@ void bot_core::claim() {
     return hosts_.stop_all();
   }
   phase_ = phase::claiming;
-  scene_.has_journals = scene_.reads.level() >= storage::level_of_journals;
   propose(bot_started_entry(who_));
 }
 

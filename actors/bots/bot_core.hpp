@@ -14,7 +14,7 @@
 //  4. The bot runs on the node that leads surely, under an epoch of its own.
 //  5. A pause starts no new turn, and undoes none: what has begun ends and counts, so nothing outside is called twice for it.
 //  6. A turn acts outside only after the log has pinned it to its release, and an invocation that has called or acted stays there.
-//  7. From feature level 4 on, a handler sees the result of an effect or request only when that is durable: turn_checkpoints.hpp.
+//  7. A handler sees the result of an effect or request only when that is durable: turn_checkpoints.hpp.
 // Whose turn is next: conversation_queue. Where it runs, and who is to blame: bot_hosts. This class keeps the log.
 
 #include "actors/bots/dispatch/bot_hosts.hpp"

@@ -92,12 +92,13 @@ private:
     what.identity = to_bytes(here->first.serialised());
     what.manifest = bots::to_text(program.manifest);
     const auto txn = services_.store->read();
-    if (storage::find_level(txn) < storage::level_served_min)
+    if (storage::find_level(txn) < storage::level_served_min)  // Stored data: a log below level 4 has yet to be raised.
       return false;
     const auto standing = storage::find_release(txn, here->who);
     const auto charter = storage::read_charter(txn, here->who);
     const auto cluster = storage::find_cluster(txn);
-    const bool is_owned = !charter.owner.is_zero();  // one of an older log is not, and would fall to whoever deploys that name
+    // Stored data: a bot in an early log of 0.1.0 has no owner, and would fall to whoever deploys that name.
+    const bool is_owned = !charter.owner.is_zero();
     if (!cluster || (standing && (!standing->program.is_zero() || (is_owned && standing->manifest == what.manifest))))
       return cluster.has_value();
     what.step = charter.steps + 1;

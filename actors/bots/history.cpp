@@ -28,12 +28,6 @@
 namespace signet {
 namespace {
 
-/// The Python SDK of 0.2.0 ignores `begun`, but copies it into the state of a suspended handler.
-bool has_stored_its_request(const bot_turn& turn) {
-  const auto state = turn.state && turn.state->json ? parse_json(as_text(turn.state->data)) : nlohmann::json{};
-  return state.contains("$past") && state["$past"].is_array() && !state["$past"].empty() && state["$past"].back().contains("begun");
-}
-
 /// What a turn needs of the ones before it: kept while walking along the log.
 class conversation_walk {
 public:
@@ -151,6 +145,7 @@ private:
   }
 
   bool count(found_turn found) {
+    // Stored data: turns below level 4 have no checkpoints that could have been pruned.
     const bool follows_pruned = level_ >= storage::level_of_checkpoints && std::exchange(counted_at_, found.index) < front_;
     const bool has_results = add_results(found, follows_pruned);
     if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
@@ -168,7 +163,7 @@ private:
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = has_results && add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
     remove_delay(found.turn, out.result);
-    out.request.begun = out.request.begun && has_stored_its_request(found.turn);  // without it, no effect runs
+    out.request.begun = false;  // without it, no effect runs
     without_handler_ += found.turn.seed == seed_without_handler ? 1 : 0;
     remember(found);
     return !whole || visit_(out);
@@ -268,6 +263,7 @@ private:
   bots::turn_request request_of(const found_turn& found) {
     const auto& turn = found.turn;
     run_bot_turn order;
+    // Stored data: turns of an epoch that was claimed below level 3 ran without journals.
     order.contract = found.has_journals ? bots::contract_of_journals : bots::contract_of_actors;
     order.marks = turn.marks;
     order.has_checkpoints = found.has_checkpoints;
@@ -292,7 +288,7 @@ private:
     for (auto& mail : from.mail)
       mail.deadline = bots::without_delay(mail.deadline, delay_ms);
     for (auto& timer : from.timers)
-      if (timer.due && timer.name == legacy_deadline_timer && turn.marks.journal == journal_change::unchanged)
+      if (timer.due && timer.name == program_deadline_timer && turn.marks.journal == journal_change::unchanged)
         timer.due = bots::without_delay(*timer.due, delay_ms);
   }
 

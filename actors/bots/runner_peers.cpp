@@ -1,17 +1,11 @@
 // The runner's part in placement. On the leader it has remote_hosts, and elsewhere it is an executor.
 #include "actors/bots/bot_runner.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/actor_cast.hpp>
 
 namespace signet {
-namespace {
-
-constexpr std::uint32_t level_of_placement = 3;
-
-} // namespace
 
 void bot_state::begin_placement() {
   remote_.emplace(services_, name_, log_,
@@ -36,7 +30,6 @@ void bot_state::look_at_cluster() {
     {
       const auto txn = services_.store->read();
       const auto release = storage::find_release(txn, who_);
-      cluster.has_executors = storage::find_level(txn) >= level_of_placement;
       cluster.is_trusted = release && release->program.is_zero();
       if (const auto found = storage::find_members(txn); found && release) // a removed bot has no sessions
         for (const auto& member : found->members)

@@ -16,7 +16,6 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/attachments.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -44,7 +43,6 @@ std::optional<bot_standing> stored_bot::bot_named(const std::string& name) {
 
 bot_party stored_bot::party(const permalink& bot, const permalink& user) { return read_party(store_.read(), bot, user); }
 
-std::uint32_t stored_bot::level() { return storage::find_level(store_.read()); }
 
 bool stored_bot::is_erased(const permalink& user) { return storage::is_erased(store_.read(), user); }
 

@@ -32,7 +32,6 @@ public:
   std::vector<bot_outside_call> outside_of(std::uint64_t letter) override;
   std::optional<bot_standing> bot_named(const std::string& name) override;
   bot_party party(const permalink& bot, const permalink& user) override;
-  std::uint32_t level() override;
   bool is_erased(const permalink& user) override;
   status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) override;
   std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) override;

@@ -31,7 +31,8 @@ struct Admit {
 # If the Say names a file, so does the Said: members may read it.
 struct Said { room @0 :Text; number @1 :UInt64; author @2 :Text; signed @3 :Text; text @4 :Text; file @5 :Text; }
 
-# From the bot to a room. Earlier releases passed a Said, which may still be waiting.
+# From the bot to a room.
+# Stored data: this bot before 0.4.0 passed a Said, which may still be waiting.
 struct Post { said @0 :Said; quiet @1 :Text; admit @2 :Admit; }
 
 # What a room remembers.

@@ -27,7 +27,7 @@ std::optional<std::size_t> size_at(const std::filesystem::path& path) {
 
 /// The turn ends here, and runs again. Without a name the answer is not kept.
 [[noreturn]] void ask_node(context::parts& parts, const std::string& name, http_request request) {
-  parts.need_actors();
+  need_no_step();
   if (!parts.lacks_input())
     parts.result.http = {name, {}, std::move(request)};
   throw input_lacking{};
@@ -101,7 +101,7 @@ context::object_version context::object(const permalink& which) {
 }
 
 version_mark context::send_version(const permalink& to, const version_mark& after, const parcel& what) {
-  parts_.need_actors();
+  need_no_step();
   const auto own =
       plain_hash(to_hex(parts_.request.seed) + after.object.hex() + object_answer(after, what.type, what.body));
   const version_mark next{after.object, after.number + 1, link{own.raw}, after.link};

@@ -7,8 +7,6 @@ namespace {
 
 /// The message of the person that has caused this work; zero: none.
 link origin_of(const context::parts& turn) {
-  if (turn.course.now.contract < contract_of_journals)
-    return {};
   const auto* message = std::get_if<message_arrived>(&turn.cause());
   const auto* mail = std::get_if<actor_mail>(&turn.cause());
   return message ? message->link : mail ? mail->reply_to : link{};
@@ -17,7 +15,7 @@ link origin_of(const context::parts& turn) {
 } // namespace
 
 actor_mail mail_to(const context::parts& from, std::string_view kind, const typed_key& key, const parcel& what) {
-  from.need_actors();
+  need_no_step();
   const auto end = kind.find('/');
   const auto bot = end == std::string_view::npos ? "" : kind.substr(0, end);
   return {.bot = std::string{bot == from.declared.whole->manifest.name ? "" : bot},
@@ -32,6 +30,11 @@ actor_mail mail_to(const context::parts& from, std::string_view kind, const type
 actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call) {
   return {
       .kind = mail_kind::refusal, .bot = sent.bot, .actor = sent.actor, .call = call, .type = "text", .cancels = true};
+}
+
+bool is_answer(const turn_cause& cause) {
+  const auto* mail = std::get_if<actor_mail>(&cause);
+  return mail && mail->answers();
 }
 
 bool is_cancellation(const turn_cause& cause) {
@@ -49,13 +52,6 @@ void context::parts::post(std::vector<actor_mail> mail) {
   }
 }
 
-bool is_unawaited(const turn_request& request) {
-  const auto* mail = std::get_if<actor_mail>(&request.cause);
-  const auto* timer = std::get_if<timer_fired>(&request.cause);
-  return (mail && mail->answers()) || (timer && timer->name == call_timer && request.contract == contract_of_actors &&
-                                       names_callee(as_text(timer->payload)));
-}
-
 std::string awaiting(const actor_mail& call) { return call.bot + "/" + call.actor; }
 
 const turn_cause& context::parts::cause() const { return course.request(course.caused_at).cause; }
@@ -71,20 +67,8 @@ const permalink& context::parts::person() const {
   return request.actor.empty() && request.query.empty() ? request.user : mail ? mail->about : nobody;
 }
 
-void context::parts::need_actors() const {
-  need_no_step();
-  if (course.now.contract < contract_of_actors)
-    throw error{"this node knows no actors, tables or requests; upgrade it"};
-}
-
-void context::parts::need_workflows(std::string_view function) const {
-  need_no_step();
-  if (course.now.contract < contract_of_journals)
-    throw error{std::string{function} + " needs release 0.3.0 on every node; finish the upgrade"};
-}
-
 void context::parts::need_journal(std::string_view function) const {
-  need_workflows(function);
+  need_no_step();
   if (!course.uses_journal)
     throw error{std::string{function} + " needs a journal, and this invocation began without one before the upgrade"};
 }
@@ -145,14 +129,12 @@ void context::tell(std::string_view kind, const typed_key& key, const parcel& wh
 }
 
 void context::tell(std::string_view kind, const typed_key& key, const parcel& what, milliseconds after) {
-  parts_.need_workflows("a delayed tell");
   auto mail = mail_to(parts_, kind, key, what);
   mail.due = parts_.time_after(after);
   parts_.post({std::move(mail)});
 }
 
 void context::cancel(std::string_view kind, const typed_key& key) {
-  parts_.need_workflows("cancelling the work of an actor");
   parts_.post({cancellation_to(mail_to(parts_, kind, key, ""), 0)});
 }
 
@@ -160,7 +142,7 @@ void context::prepare_call(std::string_view kind, const typed_key& key, const pa
   auto& waits = parts_.course.waits;
   if (!parts_.course.uses_journal && !waits.empty() && waits.back().stands == wait_state::phase::created)
     throw error{
-        "one call at a time: co_await each at once. More needs release 0.3.0 on every node; finish the upgrade"};
+        "one call at a time: co_await each at once. More needs a journal, and this invocation began without one"};
   auto call = mail_to(parts_, kind, key, what);
   call.kind = mail_kind::call;
   waits.push_back({wait_state::kind::call, std::max(within, milliseconds{1}), std::move(call)});

@@ -107,7 +107,7 @@ void context::send(outgoing message) {
 }
 
 void context::send_to_many(std::vector<permalink> people, const parcel& what) {
-  parts_.need_actors();
+  need_no_step();
   std::ranges::sort(people);
   people.erase(std::unique(people.begin(), people.end()), people.end());
   if (!people.empty())
@@ -158,12 +158,12 @@ void context::remind(std::string_view name, time_point at, std::string_view payl
 }
 
 void context::every(std::string_view name, milliseconds interval, std::string_view payload) {
-  parts_.need_workflows("c.every");
+  need_no_step();
   repeat(parts_, name, {value(parts_.time_after(interval)) - value(parts_.request.now)}, payload);
 }
 
 void context::cron(std::string_view name, std::string_view rule, std::string_view zone, std::string_view payload) {
-  parts_.need_workflows("c.cron");
+  need_no_step();
   if (rule.empty() || !is_utf8(rule) || !is_utf8(zone))
     throw error{"the cron rule is empty, or the rule or its zone is not UTF-8"};
   repeat(parts_, name, {0, std::string{rule}, std::string{zone}}, payload);

@@ -93,9 +93,7 @@ struct context::parts {
   bool answer(mail_kind kind, const parcel& what);
   /// The turn cannot go on, whatever the handler has caught.
   bool lacks_input() const { return result.read || result.http || result.begin; }
-  void need_actors() const;
-  /// These throw error with the name of the function: before contract 3; also if the past is kept in the state.
-  void need_workflows(std::string_view function) const;
+  /// Throws error with the name of the function if the past is kept in the state.
   void need_journal(std::string_view function) const;
   /// Throws error in a query, which cannot do that.
   void need_writable(std::string_view action) const;
@@ -131,7 +129,7 @@ struct past_turn {
   bool was_live = false;  ///< this very handler has run it, so it needs no check
 };
 
-/// The dialogue in the state that has waited for what has happened now; else nothing. Programs keep it there if the node has no journals.
+/// The dialogue in the state that has waited for what has happened now; else nothing.
 std::vector<past_turn> find_past(const turn_request& now);
 std::vector<past_turn> read_journal(const turn_request& now);
 /// Of the calls, tells, effects and requests of this turn. Empty: the handler has only spoken to people.
@@ -159,7 +157,7 @@ struct course {
   std::size_t first_live = SIZE_MAX;
   row_source more_rows;             ///< for `now`; may be empty
   checkpoint_sink checkpoint;       ///< may be empty
-  bool uses_journal = false;        ///< false: the past is kept in the state
+  bool uses_journal = false;        ///< false: the past is kept in the state; see find_past
   std::optional<state_value> known_state;  ///< as the steps before have left it; a journal does not record that again
   recorded_settings settings;
   bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before
@@ -186,14 +184,13 @@ struct course {
   bool wrote_too_late() const;
 };
 
-/// An answer, or a deadline, for which no handler waits.
-bool is_unawaited(const turn_request& request);
 /// In `awaited`.
 std::string awaiting(const actor_mail& call);
 /// A tell, which may be made a call.
 actor_mail mail_to(const context::parts& from, std::string_view kind, const typed_key& key, const parcel& what);
 /// For the receiver of `sent`. `call` 0: of all earlier work.
 actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call);
+bool is_answer(const turn_cause& cause);
 bool is_cancellation(const turn_cause& cause);
 
 /// The handlers for this request. Null: the program lacks that kind, and missing_kind() is the result.

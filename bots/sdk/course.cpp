@@ -33,6 +33,7 @@ void begin_next_turn(context::parts& turn) {
   std::construct_at(&turn, std::move(next));
 }
 
+// Stored data: dialogues that programs of 0.1.0 and 0.2.0 have suspended in the state. They stay there until they end.
 std::deque<past_turn> read_past(const turn_request& request) {
   auto turns = request.journal.empty() ? find_past(request) : read_journal(request);
   return {std::make_move_iterator(turns.begin()), std::make_move_iterator(turns.end())};
@@ -42,7 +43,7 @@ std::deque<past_turn> read_past(const turn_request& request) {
 
 course::course(const turn_request& request)
   : now{request}, past{read_past(request)},
-    uses_journal{request.contract >= contract_of_journals && past.size() == request.journal.size()}, at{request.given_up ? past.size() : 0} {
+    uses_journal{past.size() == request.journal.size()}, at{request.given_up ? past.size() : 0} {
   for (caused_at = at; ends_call(caused_at);)
     --caused_at;
 }

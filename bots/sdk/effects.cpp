@@ -112,7 +112,7 @@ std::string context::outside(std::string_view name, const effect_function& call)
   if (!parts_.course.is_now())
     throw error{"it makes an outside call that was not made then"};
   parts_.need_recorded_calls();
-  if (parts_.request.contract >= contract_of_journals && !parts_.request.begun) {
+  if (!parts_.request.begun) {
     parts_.result.begin = true;
     throw input_lacking{};
   }

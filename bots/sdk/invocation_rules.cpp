@@ -36,8 +36,7 @@ turn_start decide_answer_start(const actor_mail& answer, const turn_situation& n
       now.is_retry ||
       (now.is_calling && (now.last_step == nullptr || answers_wait(answer, *now.last_step, now.last_number)));
   if (!is_awaited)
-    return now.has_journals && answer.kind == mail_kind::answer && !now.follows_retry &&
-                   (answer.call & call_is_optional) == 0
+    return answer.kind == mail_kind::answer && !now.follows_retry && (answer.call & call_is_optional) == 0
                ? turn_start{start::is_late, late_answer_error}
                : turn_start{start::is_skipped};
   if (!now.has_journal)
@@ -105,6 +104,7 @@ wall_ms without_delay(wall_ms deadline, std::uint64_t delay_ms) {
   return value(deadline) <= delay_ms || deadline >= no_deadline ? deadline : wall_ms{value(deadline) - delay_ms};
 }
 
+// Stored data: a replay of a turn below level 3 has an earlier contract, under which no deadline was waived.
 void waive_deadline(turn_request& request, bool has_started) {
   auto* mail = std::get_if<actor_mail>(&request.cause);
   if (mail != nullptr && mail->kind == mail_kind::call && mail->deadline <= request.now &&

@@ -40,7 +40,6 @@ inline std::uint64_t turn_of_call(std::uint64_t call) { return call % call_membe
 
 /// What is known before a turn begins.
 struct turn_situation {
-  bool has_journals = false;               ///< contract_of_journals holds
   bool is_retry = false;                   ///< of a dead letter
   bool is_calling = false;                 ///< the conversation waits for an answer
   bool is_deadline = false;                ///< the cause is the deadline of a wait with a journal

@@ -9,6 +9,7 @@ struct Kept {
   past @2 :List(PastTurn);     # Of the dialogue that waits for an answer; the last turn knows what for.
 }
 
+# Stored data: dialogues that programs of 0.1.0 and 0.2.0 have suspended in the state. New ones use the journal.
 struct PastTurn {
   request @0 :Text;            # As signet/turn_json.hpp writes it, with all outside calls, and with the state if that was looked at.
   sawState @1 :Bool;

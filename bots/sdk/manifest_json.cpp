@@ -55,7 +55,7 @@ std::string to_text(const program_manifest& manifest) {
            {"parallel", manifest.parallel}, {"attempts_max", manifest.attempts_max},
            {"pause_on_dead_letter", manifest.pause_on_dead_letter}, {"turn_timeout_ms", manifest.turn_timeout_ms},
            {"memory_mib", manifest.memory_mib}, {"network", manifest.network}};
-  // Only if needed: nodes of the first release refuse these.
+  // Stored data: the text is compared with that of the deployed release, which omits these unless they are set.
   if (!manifest.actors.empty())
     out["actors"] = manifest.actors;
   if (manifest.last_word)

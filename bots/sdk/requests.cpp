@@ -40,7 +40,7 @@ http_wanted wanted_of(const context::parts& turn, std::string_view name, const h
 }
 
 void note_requests(context::parts& turn, std::string_view function, const named_requests& requests) {
-  turn.need_workflows(function);
+  need_no_step();
   if (requests.size() > turn_waits_max)
     throw error{"more than " + std::to_string(turn_waits_max) + " requests in " + std::string{function}};
   for (const auto& [name, request] : requests) {
@@ -67,7 +67,7 @@ void note_requests(context::parts& turn, std::string_view function, const named_
 } // namespace
 
 http_response context::http(std::string_view name, const http_request& request) {
-  parts_.need_actors();
+  need_no_step();
   parts_.need_writable("run an effect, a request or a query");
   parts_.need_no_running_effect();
   note_request(parts_, name, request);
@@ -102,7 +102,7 @@ std::pair<std::size_t, http_response> context::http_first(const named_requests& 
 }
 
 std::string context::query(std::string_view kind, const typed_key& key, std::string_view name, std::string_view text) {
-  parts_.need_workflows("c.query");
+  need_no_step();
   const auto to = mail_to(parts_, kind, key, text);
   if (!to.bot.empty())
     throw error{"c.query reaches only actors of the same bot; call an actor of " + to.bot + " instead"};

@@ -113,8 +113,6 @@ turn_result failure(const turn_request& of, std::string error, std::vector<outsi
 /// too.
 failure_rule rule_of(const context::parts& parts) {
   constexpr milliseconds usual = std::chrono::hours{12};
-  if (parts.course.now.contract < contract_of_actors)
-    return {};
   const auto nearest = [](const auto& a, const auto& b, const auto& c) { return a ? a : b ? b : c; };
   const auto attempts = nearest(parts.course.attempts, parts.declared.attempts, parts.declared.whole->attempts);
   const auto retry = nearest(parts.course.retry, parts.declared.retry, parts.declared.whole->retry)
@@ -270,7 +268,7 @@ std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue
       resume(parts.course, *suspended);
     else if (parts.request.given_up)
       run_dead_letter_handler(parts, c);
-    else if (!parts.course.past.empty() || !is_unawaited(parts.request))
+    else if (!parts.course.past.empty() || !is_answer(parts.request.cause)) // otherwise no handler waits for it
       std::visit([&](const auto& cause) { dispatch(parts.declared, cause, c); }, parts.request.cause);
     // A handler that suspends also destroys the dialogues that it would have run later.
     if (has_discarded_dialogue && parts.course.awaited.empty())

@@ -35,6 +35,8 @@ state_value close(any_object& kept) {
   return {false, to_canonical(kept)};
 }
 
+// Stored data: programs of 0.1.0 and 0.2.0 have suspended dialogues in the state. These are not pinned, so they continue
+// on the newest release. Everything in this file about the past, and `course::uses_journal`, exists for them.
 state_value without_past(const state_value& state) {
   auto kept = open(state);
   kept.build<Kept>().disownPast();
@@ -152,21 +154,6 @@ state_value keep(const any_object& value, const object_type& type) {
   kept.build<Kept>().setType(type.id);
   kept.build<Kept>().getState().set(root_of(value).asReader());
   return close(kept);
-}
-
-turn_result without_request_ids(turn_result result) {
-  if (!result.state)
-    return result;
-  try {
-    auto kept = open(*result.state);
-    for (auto turn : kept.build<Kept>().getPast())
-      write(turn, {read_request(turn.getRequest().cStr()), turn.getSawState(), turn.getAwaited().cStr()});
-    if (kept.read<Kept>().hasPast())
-      result.state = close(kept);
-  } catch (...) {  // not our writing
-    return result;
-  }
-  return result;
 }
 
 any_object& context::remembered(const object_type& type) {

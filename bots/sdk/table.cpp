@@ -58,7 +58,7 @@ typed_key typed_key::decode(std::string_view encoded) {
 
 any_table::any_table(context& of, std::string_view name, const object_type& type)
     : of_{&of}, prefix_{std::string{name} + '/'}, type_{type} {
-  of.parts_.need_actors();
+  need_no_step();
   if (name.empty() || name.size() > 64 ||
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string_view::npos)
     throw error{"the name of a table has 1 to 64 of a-z 0-9 - _"};

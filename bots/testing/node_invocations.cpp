@@ -35,8 +35,7 @@ turn_plan node::plan_turn(const bot_at_work& bot, const conversation& where, con
   else if (ends_call(cause) == where.deadline.has_value() || cause.is_deadline || is_cancellation(cause))
     out.resumed = where.suspended;
   const auto* steps = out.resumed ? out.resumed->steps.get() : nullptr;
-  out.start = bots::decide_turn_start(cause.what, {.has_journals = true,
-                                                   .is_retry = cause.letter != 0,
+  out.start = bots::decide_turn_start(cause.what, {.is_retry = cause.letter != 0,
                                                    .is_calling = where.deadline.has_value(),
                                                    .is_deadline = cause.is_deadline,
                                                    .follows_retry = cause.follows_retry,

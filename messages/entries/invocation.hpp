@@ -41,9 +41,8 @@ inline constexpr std::string_view step_attempt_timer = "signet:r ", step_outcome
 bool is_step_timer(std::string_view name);
 /// Whether the node has set this timer. These names are longer than any that a program may use.
 bool is_timer_of_node(std::string_view name);
-/// The deadline of a call whose program keeps the suspended handler in its state, as those built with release c218285
-/// do.
-inline constexpr std::string_view legacy_deadline_timer = "signet:call";
+/// The deadline of a call whose program uses no journal, and so sets this timer itself.
+inline constexpr std::string_view program_deadline_timer = "signet:call";
 
 /// The error of a dead letter that apply writes. It is part of the replicated state.
 inline constexpr std::string_view answer_for_erased_error =

@@ -446,7 +446,7 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
     const bool paused = charter.rules == 0 && (row.paused || conversation.status == conversation_status::paused);
     // The retry of one dead letter may wait for a call while the conversation stands at another.
     const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == cancel_timer ||
-                                            turn.cause.timer == legacy_deadline_timer);
+                                            turn.cause.timer == program_deadline_timer);
     const bool serves_wait = has_signals && (may_take_signal(turn) || is_step_timer(turn.cause.timer));
     const bool is_signal = serves_wait && is_waiting_signal(txn, bot, *now, turn.cause) && !is_next_mail(txn, bot, *now, turn.cause.mail);
     const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call || serves_wait);

@@ -18,7 +18,7 @@ bool changes_timer(const bot_turn& turn, std::string_view name, bool is_set) {
 bool ends_call(const invocation_row& waiting, const bot_turn& turn) {
   if (turn.span && turn.span->is_killed && turn.cause.timer == cancel_timer && turn.cause.letter == 0)
     return true; // also for a dialogue that waits for its person
-  const auto timer = waiting.steps > 0 ? deadline_timer : legacy_deadline_timer;
+  const auto timer = waiting.steps > 0 ? deadline_timer : program_deadline_timer;
   return waiting.calls && ((turn.cause.letter == 0 && turn.cause.timer == timer) || changes_timer(turn, timer, false));
 }
 
@@ -136,7 +136,7 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
                         turn);
   else if (turn.marks.journal == journal_change::ends && !has_own_journal)
     suspended.reset();
-  else if (makes_call(turn) && changes_timer(turn, legacy_deadline_timer, true))
+  else if (makes_call(turn) && changes_timer(turn, program_deadline_timer, true))
     suspended = invocation_row{.id = turn.number,
                                .release = turn.release,
                                .pinned = true,
@@ -202,7 +202,7 @@ void pin_waiting_calls(write_txn& txn) {
   std::vector<invocation_key> callers;
   scan<table::bot_timer_names>(txn, {}, [&, rows = txn.rows_so_far()](const bot_timer_name_key& key, const due_row&) {
     txn.forget_rows(rows);
-    if (key.name == legacy_deadline_timer)
+    if (key.name == program_deadline_timer)
       callers.push_back({key.bot, key.user});
     return true;
   });

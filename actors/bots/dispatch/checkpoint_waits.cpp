@@ -18,7 +18,7 @@ void bot_hosts::on(bot_checkpoint_asked&& event) {
   const auto is_new = [&](const bot_outside_call& each) {
     return std::ranges::count(what.turn.outside, each.name, &bot_outside_call::name) == 0;
   };
-  if (where == nullptr || !what.checkpoints || results.empty() || !std::ranges::all_of(results, is_new) ||
+  if (where == nullptr || results.empty() || !std::ranges::all_of(results, is_new) ||
       is_ended_by_erasure(context_, queue_, *where, what) || !keep_results(what.turn, results)) {
     context_.orders.emplace_back(answer_bot_checkpoint{event.host, event.id, false});
     return;

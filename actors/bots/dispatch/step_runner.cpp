@@ -146,7 +146,7 @@ bool step_runner::may_start(const loaded_conversation& where, const step_id& ste
   if (where.party.status.killed != 0 || where.timers.contains(std::string{cancel_timer}) ||
       (!where.tasks.empty() && where.ends_call(where.tasks.front())))
     return false;
-  return !is_draining_ && !context_.standing.row.paused && where.takes_answers(context_) && !where.is_bound() &&
+  return !is_draining_ && !context_.standing.row.paused && where.takes_answers() && !where.is_bound() &&
          awaits_step(where, step) && context_.now.wall < where.party.calling_until;
 }
 

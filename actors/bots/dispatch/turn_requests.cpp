@@ -36,7 +36,8 @@ std::optional<std::string> turn_requests::send(turn_in_progress& what, bots::tur
                       .first->second;
   for (auto& order : orders) {
     order.id = &order == orders.data() ? id : queue_.next_id();
-    // Only on demand: a request may hold secrets, and the Python SDK of 0.2.0 copies unknown fields into the state.
+    // Stored data: deployed Python programs of 0.2.0 copy unknown fields into the state. A request may hold secrets,
+    // so it is passed back only on demand.
     if (order.wanted.compare && bots::is_external(order.wanted.request.url))
       waiting.what.sent.push_back(order.wanted);
     requests_.try_emplace(order.id, request{id, order.wanted.name, order.wanted.request.url});
@@ -72,7 +73,7 @@ void turn_requests::on(bot_fetched&& event) {
 /// At once, so that a fault does not repeat this request while others of its group are still open.
 void turn_requests::checkpoint_response(turn_in_progress& what) {
   const auto* where = queue_.find_running(what.turn.user, what.id);
-  if (what.checkpoints && where != nullptr && !is_ended_by_erasure(context_, queue_, *where, what))
+  if (where != nullptr && !is_ended_by_erasure(context_, queue_, *where, what))
     queue_.add_checkpoint(what, what.turn.outside);
 }
 

@@ -49,8 +49,7 @@ bool settle_mail(scheduler_context& context, conversation_queue& queue, turn_in_
   auto& turn = what.turn;
   const auto* mail = std::get_if<bots::actor_mail>(&what.inputs->content.what);
   // A turn that has begun or has failed before is not interrupted.
-  if (mail == nullptr || mail->answers() || !context.has_journals || turn.cause.letter != 0 ||
-      queue.find(turn.user)->is_bound())
+  if (mail == nullptr || mail->answers() || turn.cause.letter != 0 || queue.find(turn.user)->is_bound())
     return false;
   if (is_marker(*mail)) {
     finish_cancellation(context, queue, *mail, turn);
@@ -114,11 +113,9 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   }
   std::erase_if(turn.outside, is_read); // an attempt reads again unless a checkpoint holds the answer
   const auto start = load_inputs(context_, queue_, where, what);
-  if (context_.has_checkpoints) {
-    begin_span(context_, queue_, where, what);
-    if (serve_client(context_, queue_, what))
-      return;
-  }
+  begin_span(context_, queue_, where, what);
+  if (serve_client(context_, queue_, what))
+    return;
   using enum bots::turn_start::kind;
   const bool is_settled = start.what != is_rejected && settle_mail(context_, queue_, what);
   if (start.what == runs)
@@ -128,8 +125,7 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   turn.outside.clear();
   note_cancellation(context_, queue_, what.inputs->content.what, turn);
   if (is_settled || start.what == is_skipped) {
-    if (context_.has_journals)
-      turn.seed = seed_without_handler;
+    turn.seed = seed_without_handler;
     return queue_.end_turn(std::move(turn), {});
   }
   if (start.what == is_rejected && turn.cause.letter == 0) {
@@ -144,8 +140,7 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
 }
 
 void bot_hosts::start_attempt(std::uint64_t host, turn_in_progress what, loaded_conversation& where) {
-  if (context_.has_checkpoints)
-    load_checkpoints(queue_, where, what);
+  load_checkpoints(queue_, where, what);
   auto& turn = what.turn;
   const bool was_given_up = what.is_given_up();
   const bool was_killed = is_killed(where, turn);
@@ -183,9 +178,9 @@ void bot_hosts::conclude(std::uint64_t host, turn_in_progress what, bots::turn_r
   const bool has_new_objects = asks_object || (!result.error && renew_objects(context_.reads, queue_, result));
   if (has_new_objects && !outside_fits(result))
     result.error = "the objects that it reads hold more than " + std::to_string(bot_outside_bytes_max) + " bytes";
-  if (result.error && what.checkpoints && outside_fits(result)) // an unreadable result lacks those of its checkpoints
+  if (result.error && outside_fits(result)) // an unreadable result lacks those of its checkpoints
     keep_results(what.turn, outside_of(result));
-  else if (!result.error || outside_fits(result))
+  else if (!result.error)
     what.turn.outside = outside_of(result);
   // The result may contain rows that were erased during the run. Its effects are recorded, so they are not repeated.
   if (!result.error && (has_new_objects || drop_erased_rows(context_.reads, what)))
@@ -203,7 +198,7 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_in_
                                                     bots::turn_result& result) {
   auto& where = *queue_.find(what.turn.user);
   const auto& marks = what.turn.marks;
-  if (context_.has_journals && is_about_to_act_outside(result) && !what.may_act()) {
+  if (is_about_to_act_outside(result) && !what.may_act()) {
     queue_.add_checkpoint(what, what.turn.outside);
     queue_.run_again(std::move(what));
   } else if (result.begin) {
@@ -221,8 +216,8 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_in_
     queue_.run_again(std::move(what));
   } else {
     auto turn = what.turn;
-    if (what.checkpoints) // a replay then gets the same request, also if only the invocation was pinned
-      turn.marks.begun = where.party.work.begun.has_value();
+    // A replay then gets the same request, also if only the invocation was pinned.
+    turn.marks.begun = where.party.work.begun.has_value();
     if (auto wrong = take_result(context_, queue_, what, result, turn))
       return wrong;
     if (!what.is_given_up())

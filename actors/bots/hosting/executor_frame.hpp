@@ -1,5 +1,5 @@
 #pragma once
-// What the runners of one bot on two nodes say to each other, from cluster feature level 3 on.
+// What the runners of one bot on two nodes say to each other.
 //
 //   frame    kind u8 ‖ to_executor u8 ‖ session u64 ‖ number u64 ‖ length u8 ‖ name of the bot ‖ chunk
 //   message  kind u8 ‖ host u64 ‖ id u64 ‖ value u64 ‖ text
@@ -47,11 +47,11 @@ struct executor_message {
     ended,   ///< value: bot_host_ended::has_begun; text: why
     lost,    ///< text: why
     result,  ///< id: the run; value: CPU time << 32 | time on this node, in ms; text: the result
-    starved, ///< value: ms; id: 1 for bot_host_starved::is_starting, which release 0.3.0 ignores
+    starved, ///< value: ms; id: 1 for bot_host_starved::is_starting
     overdrawn,
     checked, ///< id: the run; value: 1 + bot_host_checked::held_ms, or 0
     said,    ///< text: a line of the program's log
-    // from feature level 4 on
+    // checkpoints
     checkpoint,        ///< to the leader; text: the program's line
     checkpoint_answer, ///< to the executor; id: the run; value: 1 if the results are durable
   };

@@ -55,7 +55,7 @@ std::uint64_t hash_of_variables(std::string_view bot) {
 }
 
 void local_host::run(bots::turn_request request, std::chrono::milliseconds cpu_max) {
-  if (!files_.empty() && request.contract >= bots::contract_of_actors)
+  if (!files_.empty())
     request.config.emplace(bots::files_setting, files_);
   host_->run(std::move(request), cpu_max);
 }

@@ -41,8 +41,7 @@ void remote_hosts::tick(const cluster_view& cluster, const std::string& status) 
     }
   }
   for (const auto& node : cluster.members)
-    if (auto& each = peers_[node]; cluster.has_executors)
-      tick(node, each, status);
+    tick(node, peers_[node], status);
   announce_nodes();
 }
 
@@ -92,8 +91,6 @@ void remote_hosts::close(const std::string& node, peer& with, const std::string&
 }
 
 std::string remote_hosts::reason(const peer& of) const {
-  if (!cluster_.has_executors)
-    return "the cluster feature level is below 3";
   if (!of.is_heard)
     return of.failure;
   if (of.drains)

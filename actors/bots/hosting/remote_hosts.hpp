@@ -22,7 +22,6 @@ public:
   void lead(std::uint64_t term);
   struct cluster_view {
     std::vector<std::string> members; ///< without this node
-    bool has_executors = false;       ///< the feature level allows them
     bool is_trusted = false;          ///< the program runs within the node
   };
   /// Once in each executor_tick, while this node leads.

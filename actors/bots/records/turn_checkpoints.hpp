@@ -12,6 +12,7 @@ namespace signet {
 
 class turn_checkpoints {
 public:
+  turn_checkpoints() = default;
   /// `owner`: see storage::checkpoint_owner. The rows are erased with the person `about`.
   turn_checkpoints(std::uint64_t owner, const permalink& about, wall_ms attempt_time)
       : owner_{owner}, about_{about}, attempt_time_{attempt_time} {}
@@ -39,9 +40,9 @@ public:
 private:
   bool is_missing(const bot_outside_call& result) const;
 
-  std::uint64_t owner_;
+  std::uint64_t owner_ = 0;
   permalink about_;
-  wall_ms attempt_time_;
+  wall_ms attempt_time_{};
   std::uint32_t rows_ = 0; ///< of this turn, without those from before it became a dead letter
   bool has_fixed_time_ = false, is_given_up_ = false;
   std::map<std::string, bytes> recorded_;

@@ -11,7 +11,6 @@
 #include "schedule.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
-#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <charconv>
@@ -22,9 +21,6 @@ namespace {
 static_assert(static_cast<int>(mail_head::kind::refusal) == static_cast<int>(bots::mail_kind::refusal));
 static_assert(bots::key_bytes_max < actor_text_bytes_max && bots::row_bytes_max <= actor_content_bytes_max &&
               bots::mail_bytes_max + bots::message_type_bytes_max < actor_content_bytes_max);
-
-constexpr std::string_view upgrade_error =
-    "cancellations, delayed tells and recurring timers need release 0.3.0 on every node; finish the upgrade";
 
 /// The callees of `who` whose answers have yet to be sent. What is in memory is ahead of the store.
 std::vector<bots::actor_address> waits_for(scheduler_context& context, conversation_queue& queue,
@@ -96,8 +92,9 @@ void answer_for_program(scheduler_context& context, const bots::actor_mail& answ
 std::uint64_t delay_of(const scheduler_context& context, const turn_in_progress& of, const bots::turn_result& result) {
   if (result.journal && result.journal->continues)
     return of.inputs->journal.delay_ms;
-  return of.has_fixed_time() && !of.is_given_up() ? value(std::max(context.now.wall, of.turn.now)) - value(of.turn.now)
-                                                  : 0;
+  return of.checkpoints.has_fixed_time() && !of.is_given_up()
+             ? value(std::max(context.now.wall, of.turn.now)) - value(of.turn.now)
+             : 0;
 }
 
 /// Puts what a result brings about into its turn.
@@ -111,8 +108,6 @@ public:
   /// Why the turn has failed; nothing: it has not.
   std::optional<std::string> add_mail() {
     for (const auto& mail : result_.mail) {
-      if (!context_.has_journals && (mail.cancels || value(mail.due) != 0))
-        return std::string{upgrade_error};
       const auto other = mail.bot.empty() ? std::nullopt : context_.reads.bot_named(mail.bot);
       const auto* to = mail.bot.empty() ? &context_.standing : other ? &*other : nullptr;
       if (to == nullptr && mail.answers() && !(mail.cancels && mail.call == 0)) // its bot was removed
@@ -125,13 +120,9 @@ public:
                    {static_cast<mail_head::kind>(mail.kind), mail.call, delayed(mail.deadline), about(mail.about)},
                    {}});
       mail_content content{mail.type, mail.body};
-      if (context_.has_journals)
-        complete(mail, out.head, content);
-      if (auto cycle = mail.kind == bots::mail_kind::call ? find_cycle(mail) : std::nullopt) {
-        if (!context_.has_journals)
-          return cycle;
+      complete(mail, out.head, content);
+      if (const auto cycle = mail.kind == bots::mail_kind::call ? find_cycle(mail) : std::nullopt)
         bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
-      }
       out.content = encode_mail(content);
     }
     if (inputs_.receipt)
@@ -142,8 +133,6 @@ public:
   /// Why the turn has failed; nothing: it has not.
   std::optional<std::string> add_timers() {
     for (const auto& timer : result_.timers) {
-      if (timer.repeat && !context_.has_journals)
-        return std::string{upgrade_error};
       try {
         const auto due =
             timer.repeat ? bots::next_run(*timer.repeat, turn_.now, turn_.now) : timer.due.value_or(wall_ms{});
@@ -154,7 +143,7 @@ public:
       }
     }
     std::set<std::string_view> set_later;
-    for (auto at = turn_.timers.size(); context_.has_journals && at-- > 0;)
+    for (auto at = turn_.timers.size(); at-- > 0;)
       if (const auto& timer = turn_.timers[at];
           set_later.insert(timer.name).second && value(timer.due) != 0 && !is_deadline_without_journal(timer.name))
         turn_.rows
@@ -183,8 +172,8 @@ public:
       turn_.timers.push_back({std::string{ask_timer}, {}, {}});
     if (update == suspend)
       return add_step();
-    if (delay_ms_ > 0 && of_.checkpoints && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
-      turn_.rows.push_back(delay_row(checkpoint_prefix(of_.checkpoints->owner()), {}, delay_ms_));
+    if (delay_ms_ > 0 && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
+      turn_.rows.push_back(delay_row(checkpoint_prefix(of_.checkpoints.owner()), {}, delay_ms_));
     if (ends)
       turn_.marks.journal = journal_change::ends;
     return std::nullopt;
@@ -213,7 +202,7 @@ private:
   wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
 
   bool is_deadline_without_journal(std::string_view timer) const {
-    return timer == legacy_deadline_timer && !result_.journal && storage::makes_call(turn_);
+    return timer == program_deadline_timer && !result_.journal && storage::makes_call(turn_);
   }
 
   const std::string& path() {
@@ -350,10 +339,10 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
   out.status = read_invocation_status(txn, {bot, user});
   const std::string timer{out.deadline()};
   const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
-  if (!due || (out.work.suspended ? !out.work.suspended->calls : find_level(txn) >= level_of_journals))
+  if (!due || !out.work.suspended || !out.work.suspended->calls)
     return out;
   out.calling_until = due->due;
-  // A program may give a timer of its own the name of the legacy deadline.
+  // A program may give a timer of its own the name of program_deadline_timer.
   if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
       timer == deadline_timer || bots::names_callee(callee))
     out.calling = callee;
@@ -420,12 +409,6 @@ std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_want
 
 std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
                                        const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
-  if (result.journal && result.journal->resumable && !context.has_checkpoints)
-    return "steps, signals, c.tell_many and groups of more than 100 need cluster feature level 4; finish the upgrade";
-  if (!context.has_checkpoints && std::ranges::any_of(result.timers, is_callback_timer, &bots::timer_change::name))
-    return "callbacks need cluster feature level 4; finish the upgrade";
-  if (result.journal && !context.has_journals)
-    return "it uses a journal, and its request has not offered contract " + std::to_string(bots::contract_of_journals);
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
   for (std::uint32_t i = 0; i < turn.messages; ++i)
     if (const auto& people = result.messages[i].audience; !people.empty())
@@ -455,8 +438,6 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
   }
   if (!turn.has_more())
     return std::nullopt;
-  if (!context.has_journals && context.reads.level() == level_first)
-    return "actors and tables need all nodes of the cluster at this release; finish the upgrade";
   auto excess = validate_turn_size(turn, result.messages);
   if (!excess)
     writer.cache_handler();

@@ -37,7 +37,7 @@ struct bot_party {
   wall_ms calling_until{};             ///< when that timer is due
   storage::invocation_status status{};
   /// The name of that timer.
-  std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : legacy_deadline_timer; }
+  std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : program_deadline_timer; }
 };
 
 /// A cause as its program sees it.
@@ -104,7 +104,6 @@ public:
   /// Of any bot that is not removed.
   virtual std::optional<bot_standing> bot_named(const std::string& name) = 0;
   virtual bot_party party(const permalink& bot, const permalink& user) = 0;
-  virtual std::uint32_t level() = 0;  ///< of the cluster
   virtual bool is_erased(const permalink& user) = 0;
   /// Whether this client may send that type to that actor: see check_client_access.
   virtual status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) = 0;
@@ -214,7 +213,7 @@ struct run_bot_turn {
   std::vector<bots::row_range> rows{};
   std::optional<std::string> given_up{};
   bool with_signature = false;
-  std::uint32_t contract = bots::contract_of_actors;
+  std::uint32_t contract = bots::contract_of_journals;
   turn_marks marks{};
   std::optional<cause_content> content{};  ///< nothing: what the views say
   std::vector<bots::journal_step> journal{};

@@ -179,7 +179,7 @@ void conversation_queue::add_task(const permalink& user, bot_cause cause) {
 std::optional<bot_cause> conversation_queue::find_outcome_before_cancellation(const permalink& user,
                                                                               const loaded_conversation& what) {
   const auto& next = what.tasks.front();
-  if (what.party.status.killed != 0 || !context_.has_checkpoints)
+  if (what.party.status.killed != 0)
     return std::nullopt;
   // cancel_timer is found before all other timers, and mail can be found before a backlog of them.
   const bool may_be_unread = next.timer == cancel_timer || finder_.has_unread_timers(kind_of(what.party.actor));
@@ -198,7 +198,7 @@ std::optional<bot_cause> conversation_queue::find_outcome_before_cancellation(co
 
 /// Answers and cancellations come first, and the deadline comes last.
 std::optional<bot_cause> conversation_queue::find_resumption(const permalink& user, loaded_conversation& what) {
-  if (!what.party.calling || what.is_bound() || what.state.is_running() || !what.takes_answers(context_))
+  if (!what.party.calling || what.is_bound() || what.state.is_running() || !what.takes_answers())
     return std::nullopt;
   if (!what.tasks.empty() && what.ends_call(what.tasks.front()) && what.tasks.front().timer != deadline_timer)
     return find_outcome_before_cancellation(user, what);
@@ -258,7 +258,7 @@ void conversation_queue::update(const permalink& user) {
   using storage::conversation_status;
   const auto status = what.ahead.status;
   const bool nothing_to_do = what.tasks.empty() || status == conversation_status::paused ||
-                             (!what.takes_answers(context_) && what.tasks.front().letter == 0);
+                             (!what.takes_answers() && what.tasks.front().letter == 0);
   if (what.state.is_queued() || what.state.is_running() || what.unwritten != 0)
     return;
   const bool is_blocked =
@@ -304,8 +304,7 @@ void conversation_queue::add_checkpoint(turn_in_progress& what, std::span<const 
   what.turn.marks.begun = true;
   auto record = begin_record_of(what.turn);
   end_span(context_, record);
-  if (what.checkpoints)
-    record.rows = what.checkpoints->next_rows(what.turn, results);
+  record.rows = what.checkpoints.next_rows(what.turn, results);
   auto& where = conversations_.at(record.user);
   where.state.start_run(what.id);
   where.follow_turn(context_, unwritten_.push({std::move(record), {}}).turn);
@@ -319,7 +318,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   end_span(context_, turn);
   if (auto final_checkpoints = checkpoints)
     final_checkpoints->move_results_to_rows(turn);
-  if (context_.has_journals && turn.what != bot_turn::outcome::failed)
+  if (turn.what != bot_turn::outcome::failed)
     set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
   // Mail waits only if its sender's kind has the backlog, which must not delay other kinds.
   const bool can_wait = turn.what == bot_turn::outcome::done && messages.empty() && turn.timers.empty() &&
@@ -384,9 +383,8 @@ void conversation_queue::written(std::size_t count) {
 
 void conversation_queue::take_back(std::size_t at, const std::string& why) {
   auto turn = ended()[at].turn;
-  auto checkpoints = ended()[at].checkpoints;
-  if (checkpoints)
-    turn.outside = ended()[at].results;
+  auto checkpoints = ended()[at].checkpoints.value(); // a turn with messages has run a handler
+  turn.outside = ended()[at].results;
   std::erase_if(turn.rows, [](const bot_row_change& row) { return is_checkpoint_key(row.key); });
   reload(turn.user, at);
   turn.messages = 0;

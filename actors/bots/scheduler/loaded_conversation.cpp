@@ -17,9 +17,9 @@ bool loaded_conversation::ends_call(const bot_cause& cause) const {
 }
 
 /// The retry of one dead letter may wait for a call while another one has stopped the conversation.
-bool loaded_conversation::takes_answers(const scheduler_context& context) const {
+bool loaded_conversation::takes_answers() const {
   using enum storage::conversation_status;
-  return ahead.status == running || (ahead.status == stopped && party.calling && context.has_journals);
+  return ahead.status == running || (ahead.status == stopped && party.calling);
 }
 
 bool loaded_conversation::may_run(const scheduler_context& context) const {
@@ -27,7 +27,7 @@ bool loaded_conversation::may_run(const scheduler_context& context) const {
     return false;
   if (has_unwritten_signal && !is_bound() && !resumption && tasks.front().timer == deadline_timer)
     return false;
-  if (takes_answers(context))
+  if (takes_answers())
     return !party.calling || is_bound() || resumption || ends_call(tasks.front());
   return ahead.status == storage::conversation_status::stopped && !tasks.empty() && tasks.front().letter != 0;
 }
@@ -36,8 +36,7 @@ void loaded_conversation::follow_turn(const scheduler_context& context, const bo
   const bool was_stopped = ahead.letter != 0;
   storage::move_on(ahead, turn);
   follow_calls(context, turn);
-  if (context.has_checkpoints)
-    storage::follow_status(party.status, party.work, turn);
+  storage::follow_status(party.status, party.work, turn);
   if (!turn.is_begin_record())
     isolation = std::min(isolation, isolation_level::isolated);
   ++unwritten;
@@ -76,8 +75,7 @@ void loaded_conversation::remove_tasks_of(const bot_turn& turn) {
 void loaded_conversation::follow_calls(const scheduler_context& context, const bot_turn& turn) {
   const auto& cause = turn.cause;
   const bool is_end_of_call = ends_call(cause);
-  if (context.has_journals)
-    storage::follow_turn(party.work, turn, context.reads.invocation_of(turn.user, cause.letter));
+  storage::follow_turn(party.work, turn, context.reads.invocation_of(turn.user, cause.letter));
   if (turn.what == bot_turn::outcome::failed)
     return;
   if (is_end_of_call && cause.mail.answers) {
@@ -91,7 +89,7 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
     cursors.mail = std::max(cursors.mail, cause.mail);
   }
   for (const auto& timer : turn.timers) {
-    if (timer.name != deadline_timer && timer.name != legacy_deadline_timer)
+    if (timer.name != deadline_timer && timer.name != program_deadline_timer)
       continue;
     if (timer.name == deadline_timer)
       party.calling_until = timer.due;
@@ -112,7 +110,7 @@ void loaded_conversation::follow_orders(const bot_party& in_store) {
   if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
     work.begun = stored.begun;
   auto& status = party.status;
-  // These were open before the cluster reached feature level 4.
+  // Stored data: waits and failing turns that were open when a log of 0.3.0 or earlier was raised to level 4.
   if (work.suspended && !status.wait.is_open())
     status.wait = in_store.status.wait;
   if (is_bound() && !status.turn.is_open())

@@ -76,7 +76,7 @@ struct loaded_conversation {
   bool has_other_tasks_than_timers() const { return tasks.size() > timers.size(); }
   /// While a conversation calls, it handles only causes for which this is true.
   bool ends_call(const bot_cause& cause) const;
-  bool takes_answers(const scheduler_context& context) const;
+  bool takes_answers() const;
   /// Whether its next turn can start now.
   bool may_run(const scheduler_context& context) const;
 

@@ -27,8 +27,7 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
       report.event = "dead_letter";
       turn.what = bot_turn::outcome::set_aside;
       turn.trace = report.trace;
-      if (what.checkpoints)
-        what.checkpoints->give_up(turn);
+      what.checkpoints.give_up(turn);
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
       if (where.party.calling && interrupts_wait(turn.cause))
         turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});
@@ -39,7 +38,7 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
       // Programs without journals make their effects without saying so before.
       const bool has_acted = has_acted_outside(turn) ||
                              (!rule.outage.empty() && rule.outage != files_outage && rule.outage != queries_outage);
-      turn.marks.begun = turn.marks.begun || (context_.has_journals && has_acted);
+      turn.marks.begun = turn.marks.begun || has_acted;
     }
   }
   where.retries.outage = rule.is_outage() && !what.is_given_up() ? clean(rule.outage, outage_name_bytes_max) : "";

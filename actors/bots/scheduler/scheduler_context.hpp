@@ -72,9 +72,7 @@ struct scheduler_context {
   random_source& random;
   bot_rules rules;
   bot_standing standing{};
-  bool has_journals = false;    ///< the epoch was claimed at a feature level that has them
-  bool has_checkpoints = false; ///< for turns that start from now on
-  std::uint64_t changes = 0;    ///< counts deployments and orders of the operator, which include new settings
+  std::uint64_t changes = 0; ///< counts deployments and orders of the operator, which include new settings
   bot_picture counts{};
   moment now{};                    ///< of this step
   std::vector<bot_order> orders{}; ///< of this step
@@ -82,7 +80,6 @@ struct scheduler_context {
   bots::program_manifest program_of(log_index release) {
     return release == standing.row.release ? standing.program : reads.program_of(release).value_or(standing.program);
   }
-  /// The `bot deploy` of release 0.3.0 infers `process_failed` from equal texts in `last_failure` and `last_cause`.
   void record_failure(log_index release, const std::string& why) {
     counts.last_failure = counts.last_cause = why;
     counts.process_failed = true;

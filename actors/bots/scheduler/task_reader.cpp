@@ -73,7 +73,7 @@ void task_reader::read_timers(const permalink& user, loaded_conversation& to) co
 }
 
 void task_reader::add_answers(const permalink& user, loaded_conversation& to) const {
-  if (!to.takes_answers(context_))
+  if (!to.takes_answers())
     return;
   if (to.party.answered)
     to.party.answered = read_mail(user, to, to.cursors.answer);

@@ -21,19 +21,17 @@ struct turn_inputs {
 struct turn_in_progress {
   bot_turn turn;
   std::vector<bots::row_range> rows{};
-  std::uint64_t id = 0;                          ///< of its current run; see turn_state
-  std::shared_ptr<const turn_inputs> inputs{};   ///< null: they are yet to be read
-  log_index fallback_release{};                  ///< runs the turn, because the newest one cannot read its journal
-  std::optional<turn_checkpoints> checkpoints{}; ///< nothing: the turn has started below feature level 4
-  std::vector<bots::http_wanted> sent{};         ///< after the last run; the next one compares its requests with them
-  std::uint64_t changes = 0;                     ///< scheduler_context::changes at the last run
-  std::uint64_t host = 0, cache_key = 0; ///< of the last run; the key is 0 if the host does not keep the handler
-  bool is_from_cache = false;            ///< the last run was not given its journal
+  std::uint64_t id = 0;                        ///< of its current run; see turn_state
+  std::shared_ptr<const turn_inputs> inputs{}; ///< null: they are yet to be read
+  log_index fallback_release{};                ///< runs the turn, because the newest one cannot read its journal
+  turn_checkpoints checkpoints{};              ///< see load_checkpoints
+  std::vector<bots::http_wanted> sent{};       ///< after the last run; the next one compares its requests with them
+  std::uint64_t changes = 0;                   ///< scheduler_context::changes at the last run
+  std::uint64_t host = 0, cache_key = 0;       ///< of the last run; the key is 0 if the host does not keep the handler
+  bool is_from_cache = false;                  ///< the last run was not given its journal
   bool may_act() const {
-    return checkpoints && !(turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED")) ? checkpoints->cover(turn)
-                                                                                : turn.marks.begun;
+    return turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED") ? turn.marks.begun : checkpoints.cover(turn);
   }
-  bool has_fixed_time() const { return checkpoints && checkpoints->has_fixed_time(); }
   bool is_given_up() const { return turn.what == bot_turn::outcome::set_aside; }
 };
 

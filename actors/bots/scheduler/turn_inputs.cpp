@@ -103,13 +103,13 @@ permalink person_of_turn(const bot_party& party, const turn_in_progress& what) {
 void load_checkpoints(const conversation_queue& queue, const loaded_conversation& where, turn_in_progress& what) {
   auto& turn = what.turn;
   const auto owner = storage::checkpoint_owner(where.party.work, turn.number, what.inputs->retried);
-  auto& checkpoints = what.checkpoints.emplace(owner, person_of_turn(where.party, what), turn.now);
+  what.checkpoints = {owner, person_of_turn(where.party, what), turn.now};
   // Otherwise any rows under this id are those of the previous turn, which apply has yet to delete.
   if (where.party.work.begun || turn.cause.letter != 0)
-    checkpoints.restore(turn, queue.rows_of(turn.user));
+    what.checkpoints.restore(turn, queue.rows_of(turn.user));
   // The fixed time alone would keep a call within its deadline, and so hide this planted bug.
   if (SIGNET_BUG("DEADLINE_ABANDONS") && !turn.marks.resumes)
-    turn.now = checkpoints.attempt_time();
+    turn.now = what.checkpoints.attempt_time();
 }
 
 bots::turn_start load_inputs(scheduler_context& context, const conversation_queue& queue,
@@ -132,8 +132,7 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
       is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
   const auto& steps = inputs.journal.steps;
   const bool times_out = is_timeout_of_question(inputs, cause);
-  auto start = bots::decide_turn_start(inputs.content.what, {.has_journals = context.has_journals,
-                                                             .is_retry = cause.letter != 0,
+  auto start = bots::decide_turn_start(inputs.content.what, {.is_retry = cause.letter != 0,
                                                              .is_calling = where.party.calling && !is_erased,
                                                              .is_deadline = cause.timer == deadline_timer || times_out,
                                                              .follows_retry = inputs.content.follows_retry,
@@ -185,10 +184,6 @@ bool drop_erased_rows(bot_reads& reads, turn_in_progress& what) {
 void choose_release(scheduler_context& context, const loaded_conversation& where, turn_in_progress& what) {
   auto& turn = what.turn;
   const auto newest = context.standing.row.release;
-  if (!context.has_journals) {
-    turn.release = newest;
-    return;
-  }
   if (const auto pinned = find_pin(where.party, turn); pinned && !SIGNET_BUG("PIN_IGNORED")) {
     turn.release = pinned->release;
     turn.marks.moved = pinned->moved;
@@ -246,10 +241,9 @@ run_bot_turn order_for(const scheduler_context& context, const loaded_conversati
           .actor = where.party.actor,
           .rows = what.rows,
           .given_up = what.is_given_up() ? std::optional{turn.error} : std::nullopt,
-          .contract = context.has_journals ? bots::contract_of_journals : bots::contract_of_actors,
           .marks = marks,
           .content = what.inputs->content,
-          .has_checkpoints = what.checkpoints && marks.begun,
+          .has_checkpoints = marks.begun,
           .may_have_acted = where.party.work.begun.has_value()};
 }
 

@@ -49,7 +49,7 @@ trace_context trace_of_cause(const conversation_queue& queue, const turn_in_prog
 /// It is closed if the turn begins an invocation.
 storage::invocation_phase find_phase(const loaded_conversation& where, const turn_in_progress& what) {
   const auto& [turn, status] = std::tie(what.turn, where.party.status);
-  const bool ends_call_without_journal = where.party.calling && where.party.deadline() == legacy_deadline_timer;
+  const bool ends_call_without_journal = where.party.calling && where.party.deadline() == program_deadline_timer;
   if (status.turn.is_open() && turn.attempt > 1)
     return status.turn;
   if (turn.cause.letter != 0)

@@ -14,7 +14,7 @@ struct ended_turn {
   std::vector<bots::outgoing> messages;
   std::size_t size_bytes = 0;
   // As they were before the results were moved to rows, because apply may refuse the turn.
-  std::optional<turn_checkpoints> checkpoints{};
+  std::optional<turn_checkpoints> checkpoints{}; ///< nothing: it is a checkpoint, or no handler has run
   std::vector<bot_outside_call> results{};
   bool can_wait = false; ///< for more turns of a backlog, to share their commit
   steady_ms ended_at{};

@@ -162,8 +162,6 @@ std::string show_state(bytes_view state);
 
 /// The fields of all structs that are remembered, as JSON: {"ID @NUMBER":{"name":"Struct.field","type":…}}.
 std::string show_shapes();
-/// Dialogues of the first release kept the ids of their requests, which mean nothing. For comparing results.
-turn_result without_request_ids(turn_result result);
 
 /// The programs of this executable, in no order.
 using program_getter = const program& (*)();

@@ -189,8 +189,7 @@ public:
     send(to, value, type_of<T>());
   }
   void send(outgoing message);
-  /// One message, stored once, into the inboxes of all these people. Clients of release 0.1.0 see a reference in its
-  /// place.
+  /// One message, stored once, into the inboxes of all these people.
   void send_to_many(std::vector<permalink> people, const parcel& what);
 
   // A dialogue, with the objects of signet/dialogue.capnp.

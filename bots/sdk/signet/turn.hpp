@@ -338,12 +338,10 @@ struct program_manifest {
   std::vector<std::string> actors{};   ///< its kinds
   bool last_word = false;              ///< it is asked once more when a cause is given up
   bool wants_signatures = false;
-  std::vector<std::string> queries{};  ///< NAME or KIND/NAME. Nodes before feature level 3 refuse them
+  std::vector<std::string> queries{};  ///< NAME or KIND/NAME
   std::vector<std::string> open_to_clients{};  ///< KIND/TYPE or KIND/QUERY that every client may use
   /// KIND/TYPE or KIND/QUERY, and the names of the clients that may use it. Nodes before feature level 5 refuse them.
   std::map<std::string, std::vector<std::string>> open_to_named_clients{};
-  /// Nodes of the first release refuse it then.
-  bool is_of_actors() const { return !actors.empty() || last_word || wants_signatures; }
   bool operator==(const program_manifest&) const = default;
 };
 

@@ -8,11 +8,32 @@ BOT, USER, LINK = "b0" * 32, "a1" * 32, "11" * 32
 def request(id, text=None, state=None, **more):
     """A text of the user, unless `more` brings another cause."""
     out = {"id": id, "bot": BOT, "user": USER, "number": id, "attempt": 1, "now_ms": 1_700_000_000_000, "seed": "5e" * 32,
-           "state": state, **more}
+           "contract": 3, "begun": True, "state": state, **more}
     if text is not None:
         out["message"] = {"link": LINK, "position": id, "index": 40 + id, "time_ms": 1_700_000_000_000, "type": "text",
                           "text": text}
     return out
+
+
+class Dialogue:
+    """The turns of one user, with the state and the journal that a node would keep. The handlers wait only for the user."""
+
+    def __init__(self, bot):
+        self.bot, self.state, self.journal, self.number = bot, None, [], 0
+
+    def happens(self, **cause):
+        self.number += 1
+        asked = request(self.number, state=self.state, **cause)
+        resumes = self.journal and self.journal[-1]["awaits"] == asked.get("message", {}).get("type")
+        self.bot.write({**asked, "journal": self.journal} if resumes else asked)
+        result = self.bot.read()
+        self.state = result.get("state", self.state)
+        if isinstance(wait := result.get("journal"), dict):
+            step = {"request": json.dumps(asked), "awaits": wait["awaits"], "fingerprint": wait.get("fingerprint", ""), "has_state": True}
+            self.journal = [*self.journal, step] if resumes else [step]
+        elif wait == "end":
+            self.journal = []
+        return result
 
 
 class BotProcess:

@@ -12,7 +12,7 @@ import unittest
 from unittest import mock
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from bot_process import BotProcess, request
+from bot_process import BotProcess, Dialogue, request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DOCS = ROOT / "docs"
@@ -125,10 +125,10 @@ class Docs(unittest.TestCase):
             self.assertRegex(done.stdout, r'(?s)Heard by 0.*Heard by 1(.*row \w+  {"lines":1}){2}')
 
             with BotProcess(project / "build/talk") as talk:
-                first = talk.ask(1, "hello")
-                order = {**request(2, "")["message"], "type": "Order", "text": '{"what":"apples","pieces":3}'}
-                second = talk.ask(2, message=order, state=first["state"])
-                self.assertEqual(talk.ask(3, "Oslo", state=second["state"])["send"], [{"text": "apples to Oslo"}])
+                user = Dialogue(talk)
+                user.happens(text="hello")
+                user.happens(message={**request(2, "")["message"], "type": "Order", "text": '{"what":"apples","pieces":3}'})
+                self.assertEqual(user.happens(text="Oslo")["send"], [{"text": "apples to Oslo"}])
 
     def test_the_program_without_a_module_gives_the_result_that_is_shown(self):
         with BotProcess(sys.executable, "-c", named("plain.py")) as bot:

@@ -12,23 +12,12 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import signet_bot
-from bot_process import LINK, BotProcess, request
+from bot_process import LINK, BotProcess, Dialogue, request
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 
 
-class Conversation:
-    """One user talks with a bot; state is kept as a node keeps it."""
-
-    def __init__(self, bot):
-        self.bot, self.state, self.number = bot, None, 0
-
-    def happens(self, **cause):
-        self.number += 1
-        result = self.bot.ask(self.number, state=self.state, **cause)
-        self.state = result.get("state", self.state)
-        return result
-
+class Conversation(Dialogue):
     def says(self, text):
         sent = self.happens(text=text)["send"]
         assert len(sent) == 1, sent
@@ -140,10 +129,10 @@ class Lookup(unittest.TestCase):
         self.assertNotIn("error", self.bot.ask(1, f"pause {self.bot.process.pid}"))
 
     def test_a_service_that_is_down_fails_the_turn(self):
-        self.assertEqual(self.bot.ask(1, "crash"), {"id": 1, "error": "the lookup service has answered with status 500"})
+        self.assertEqual(self.bot.ask(1, "crash")["error"], "the lookup service has answered with status 500")
         self.stop()
         self.stop = None
-        self.assertEqual(self.bot.ask(2, "capital of France"), {"id": 2, "error": "the lookup service cannot be reached"})
+        self.assertEqual(self.bot.ask(2, "capital of France")["error"], "the lookup service cannot be reached")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,12 @@
 // Keyed actors: the SDK, the runner's decisions and the real apply, together.
 #include "actors/bots/history.hpp"
+#include "actors/bots/records/mail_content.hpp"
 #include "net/http_grants.hpp"
 #include "signet/bot.hpp"
 #include "signet/difference.hpp"
+#include "storage/views/level.hpp"
 #include "tests/unit/bots/stage.hpp"
+#include "tests/unit/sdk/stored_dialogue.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -22,11 +25,10 @@ const std::string could_not = R"({"sentence":"This could not be done."})";
 
 struct juggling : stage {
   bool is_away = false;
-  explicit juggling(std::uint64_t seed = 1, std::uint32_t level = 3)
-      : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed} {
-    if (level > 1)
-      must_apply(level_raised_entry(level));
-    start();
+  explicit juggling(std::uint64_t seed = 1, std::uint32_t level = level_newest)
+      : stage{[this](const auto& request) { return run(request); }, juggler_program().manifest(), seed, level} {
+    if (level >= storage::level_served_min)
+      start();
   }
   bots::turn_result run(const bots::turn_request& request) const {
     if (const auto* mail = std::get_if<bots::actor_mail>(&request.cause);
@@ -68,7 +70,7 @@ BOOST_AUTO_TEST_SUITE(keyed_actors)
 
 BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_all_replays) {
   for (std::uint32_t seed = 1; seed <= 20; ++seed) {
-    juggling it{seed, 2 + seed % 2};
+    juggling it{seed};
     std::mt19937 draw{seed};
     std::map<std::string, std::string> model;
     lines listed, sums;
@@ -121,20 +123,43 @@ BOOST_FIXTURE_TEST_CASE(two_that_call_each_other_at_once_are_a_ring, juggling) {
   BOOST_TEST((dead_letters().empty() && count_told("deadlock") == 1));
 }
 
+// Stored data: a call that a program of 0.2.0 has suspended in the state.
 BOOST_AUTO_TEST_CASE(a_call_from_before_journals_is_pinned_when_the_level_rises_and_ends_once) {
-  juggling it{1, 2};
-  it.says(0, {"call b add 0"});
-  it.order(todo::pause, 0, id_of_actor("box/b"));
-  it.says(0, {"call a call b add 1"});
-  const auto first = it.row().release;
-  it.must_apply(level_raised_entry(3));
-  it.manifest.version = "next";
-  it.deploy();
-  BOOST_TEST(storage::read_pins(it.world.env->read(), it.bot()).at(first).size() == 2U);
-  it.order(todo::resume, 0, id_of_actor("box/b"));
-  it.says(0, {"call b add 1"});
-  BOOST_TEST(it.texts(0) == (lines{"0", "1", "2"}));
-  BOOST_TEST((it.world.env->read().count(storage::table::invocations::ref) == 0 && it.row().failures == 0));
+  for (const bool is_late : {false, true}) {
+    juggling it{1, 2};
+    it.say(0, "call b add 1");
+    bot_turn turn;
+    turn.user = it.people[0].id();
+    turn.number = 1;
+    turn.cause.position = inbox_position{1};
+    run_bot_turn order;
+    order.user = turn.user;
+    order.number = turn.number;
+    order.cause = turn.cause;
+    order.now = it.now.wall;
+    const auto request = it.reads.request_for(order);
+    const auto result = it.run(request);
+    const auto& call = result.mail.at(0);
+    turn.state = bot_memory{false, bots::suspended_in_state(request, result).data};
+    turn.mail.push_back({it.bot(),
+                         call.actor,
+                         {mail_head::kind::call, call.call, call.deadline, turn.user},
+                         encode_mail({call.type, call.body})});
+    turn.timers.push_back({std::string{program_deadline_timer}, call.deadline, to_bytes(as_bytes("/box/b"))});
+    it.commit_by_hand(turn);
+
+    const auto first = it.row().release;
+    it.must_apply(level_raised_entry(storage::level_served_min));
+    it.manifest.version = "next";
+    it.deploy();
+    BOOST_TEST(storage::read_pins(it.world.env->read(), it.bot()).at(first).size() == 1U);
+    it.pass(is_late ? value(call.deadline) : 0);
+    it.start();
+    it.says(0, {"call b add 1"});
+    BOOST_TEST(it.texts(0) ==
+               (is_late ? lines{R"({"sentence":"There was no answer in time."})", "1"} : lines{"1", "2"}));
+    BOOST_TEST((it.world.env->read().count(storage::table::invocations::ref) == 0 && it.row().failures == 0));
+  }
 }
 
 BOOST_FIXTURE_TEST_CASE(erasing_a_person_repeats_no_turn_of_another, juggling) {
@@ -235,12 +260,6 @@ BOOST_FIXTURE_TEST_CASE(erasing_a_person_blocks_no_actor_that_waits_for_their_ca
   order(todo::drop, 1);
   says(1, {"call a list 9", "call b add 0"});
   BOOST_TEST(texts(1) == (lines{".", "0"}));
-}
-
-BOOST_AUTO_TEST_CASE(nothing_new_goes_into_a_log_that_older_nodes_read) {
-  juggling it{1, 1};
-  it.says(0, {"put k v"});
-  BOOST_TEST((it.dead_letters().at(0).row.error.ends_with("finish the upgrade") && it.texts(0).empty()));
 }
 
 BOOST_AUTO_TEST_CASE(private_addresses_need_a_grant_however_they_are_written) {

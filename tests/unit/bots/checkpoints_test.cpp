@@ -1,5 +1,6 @@
 // Checkpoints of turns that act outside: the SDK, the runner's decisions and the real apply. These cases need control
 // over crashes and commits, or look into the store.
+#include "actors/bots/records/mail_content.hpp"
 #include "storage/views/checkpoint_rows.hpp"
 #include "tests/unit/bots/sdk_stage.hpp"
 
@@ -164,7 +165,7 @@ BOOST_FIXTURE_TEST_CASE(a_response_is_durable_before_its_group_ends, courier_sta
   BOOST_TEST(is_done());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret_and_replays, courier_stage) {
+BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret, courier_stage) {
   program = [](bots::turn_request request) {
     bots::turn_result out;
     out.outside = request.outside;
@@ -177,7 +178,7 @@ BOOST_FIXTURE_TEST_CASE(a_program_that_stores_its_whole_request_gets_no_secret_a
   };
   says(0, "");
   respond("/1");
-  BOOST_TEST(replay(people[0].id()) == 1U);
+  BOOST_TEST(row().turns == 1U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_slow_request_does_not_skip_the_next_run_of_a_schedule, courier_stage) {
@@ -285,49 +286,44 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_results_only_after_their_turn, courier
   BOOST_TEST(courier_service.calls == "a");
 }
 
-BOOST_AUTO_TEST_CASE(a_turn_that_fails_below_level_4_continues_above_it) {
-  courier_stage s{3};
-  courier_service.is_down = true;
-  s.says(0, "a!bc");
-  BOOST_TEST(s.world.env->read().count(storage::table::actor_rows::ref) == 0U);
-  s.must_apply(level_raised_entry(4));
-  courier_service.is_down = false;
-  s.tick_without_commit(1'000);
-  s.work_until("a!!bc");
-  s.restart();
-  s.advance(60'000);
-  BOOST_TEST(courier_service.calls == "a!!bcc");
-  BOOST_TEST((s.is_done() && s.count_leftovers() == 0U));
-}
-
+// Stored data: a turn of 0.3.0 that has begun to act, and has no checkpoints.
 BOOST_AUTO_TEST_CASE(a_call_that_has_acted_completes_after_an_upgrade_that_outlasts_its_deadline) {
-  for (const auto& [script, effects] :
-       {std::pair<std::string, std::string>{"?ab", "ab"}, {"?aHb", "ab"}, {"?aSb", "ab"}, {"?aF", "auv"}}) {
-    bool has_acted = false;
-    for (int steps = 0; steps < 24; ++steps) {
-      BOOST_TEST_INFO_SCOPE(script << " is interrupted after " << steps << " steps");
-      courier_stage s{3};
-      courier_service.is_down = true;
-      s.say(0, script);
-      s.work_for(steps);
-      has_acted = !courier_service.calls.empty();
-      s.crash();
-      s.fetches.clear();
-      s.pass(10'000);
-      s.must_apply(level_raised_entry(4));
-      s.start();
-      for (s.advance(1'000); !s.fetches.empty();)
-        s.respond("");
-      s.advance(60'000);
-      BOOST_TEST(s.texts(0).size() == 1U);
-      if (courier_service.calls.empty())
-        continue;
-      BOOST_TEST(courier_service.calls.back() == effects.back());
-      BOOST_TEST(courier_service.keys.size() == effects.size());
-      BOOST_TEST((s.is_done() || s.dead_letters().size() == 1U), "the caller or the operator learns the outcome");
-      BOOST_TEST(s.replay(s.job) > 0U);
+  for (const bool has_failed : {false, true}) {
+    courier_stage s{3};
+    s.say(0, "");
+    bot_turn caller;
+    caller.user = s.people[0].id();
+    caller.number = 1;
+    caller.cause.position = inbox_position{1};
+    const mail_head head{mail_head::kind::call, caller.number, wall_ms{value(s.now.wall) + 5'000}, caller.user};
+    caller.mail.push_back({s.bot(), "job/a", head, encode_mail({"text", to_bytes(as_bytes("abc"))})});
+    s.commit_by_hand(caller);
+
+    bot_turn callee;
+    callee.user = s.job;
+    callee.number = 1;
+    callee.cause.what = bot_cause::kind::mail;
+    callee.cause.mail = s.reads.mailbox(s.job, {}, 1).at(0);
+    callee.what = bot_turn::outcome::failed;
+    callee.marks.begun = true;
+    callee.marks.journal = journal_change::begins;
+    s.commit_by_hand(callee);
+    if (has_failed) {
+      callee.marks.journal = journal_change::unchanged;
+      callee.error = "down";
+      callee.outside = {{"a", to_bytes(as_bytes("private result a"))}};
+      s.commit_by_hand(callee);
     }
-    BOOST_TEST(has_acted);
+
+    s.pass(10'000);
+    s.must_apply(level_raised_entry(storage::level_served_min));
+    s.start();
+    const std::string effects = has_failed ? "bc" : "abc";
+    s.work_until(effects);
+    s.restart();
+    s.advance(60'000);
+    BOOST_TEST(courier_service.calls == effects + "c", "only the effect that was in progress is repeated");
+    BOOST_TEST(s.replay(s.job) == 1U);
   }
 }
 

@@ -27,12 +27,7 @@ struct busy_bot : stage {
     feed(bot_host_ended{id, "exit code 1", has_begun});
   }
 
-  bool reports_failed_process() const {
-    const auto picture = core->picture();
-    const bool for_release_0_3 = !picture.last_failure.empty() && picture.last_cause == picture.last_failure;
-    BOOST_TEST(picture.process_failed == for_release_0_3);
-    return picture.process_failed;
-  }
+  bool reports_failed_process() const { return core->picture().process_failed; }
 
   std::uint64_t first_host = 0;
 };

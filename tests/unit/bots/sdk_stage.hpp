@@ -1,10 +1,11 @@
 #pragma once
-// A stage at the newest feature level whose program is written with the SDK.
+// A stage whose program is written with the SDK.
 
 #include "actors/bots/history.hpp"
 #include "signet/bot.hpp"
 #include "signet/difference.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "tests/unit/bots/stage.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -17,9 +18,9 @@ struct sdk_stage : stage {
       : stage{[&of](const bots::turn_request& request) {
                 return read_result(to_line(run_turn(of, bots::read_request(to_line(request))), request), request);
               },
-              of.manifest(), seed} {
-    must_apply(level_raised_entry(level));
-    start(rules);
+              of.manifest(), seed, level} {
+    if (level >= storage::level_served_min)
+      start(rules);
   }
 
   void says(std::size_t who, std::string_view text, std::uint64_t then_ms = 1) {

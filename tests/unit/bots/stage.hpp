@@ -52,12 +52,14 @@ struct stage {
   std::uint64_t term = 0, entries = 0;
   std::size_t ran = 0, most_at_once = 0;
 
-  explicit stage(handler does, bots::program_manifest says = {}, std::uint64_t seed = 1)
+  /// No runner starts below level 4. A test writes such a log with commit_by_hand, and then raises it.
+  explicit stage(handler does, bots::program_manifest says = {}, std::uint64_t seed = 1, std::uint32_t level = level_newest)
     : world{seed, 64 << 20}, keys{signing_key::generate(world.random), signing_key::generate(world.random)},
       identity{must(first_bot_identity(keys, "actor"))}, program{std::move(does)}, manifest{std::move(says)},
       reads{*world.env, identity.permalink(), keys.sign.public_half()} {
     manifest.name = "actor";
     world.found();
+    must_apply(level_raised_entry(level));
     for (int i = 0; i < 3; ++i)
       people.push_back(world.join());
     deploy();
@@ -77,6 +79,13 @@ struct stage {
     if (done.code != ec::ok)
       throw std::runtime_error("refused: " + std::string{name(done.code)});
     return done.index;
+  }
+  /// In an epoch of its own. The turn has no messages.
+  void commit_by_hand(bot_turn turn) {
+    must_apply(bot_started_entry(bot()));
+    turn.release = row().release;
+    turn.now = now.wall;
+    must_apply(bot_committed_entry(bot(), row().epoch, std::vector{std::move(turn)}, {}));
   }
   void order(bot_order_given::kind what, std::uint64_t number = 0, const permalink& user = {}) {
     must_apply(bot_ordered_entry({bot(), what, number, user}));

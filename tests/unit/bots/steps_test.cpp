@@ -42,7 +42,7 @@ struct step_stage : sdk_stage {
   using lines = std::vector<std::string>;
   using command = bot_order_given::kind;
 
-  explicit step_stage(std::uint32_t level = level_newest) : sdk_stage{stepping_program(), {}, 1, level} {
+  step_stage() : sdk_stage{stepping_program()} {
     program = [this](const bots::turn_request& request) {
       if (is_broken)
         throw dies{};
@@ -283,15 +283,9 @@ BOOST_AUTO_TEST_CASE(an_erasure_stops_the_steps_and_deletes_their_results) {
   BOOST_TEST(count_leftovers() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_step_needs_feature_level_4) {
-  step_stage earlier{3};
-  earlier.says(0, "a");
-  BOOST_TEST(earlier.dead_letters().at(0).row.error.ends_with("finish the upgrade"));
-}
-
 BOOST_AUTO_TEST_CASE(only_a_timer_name_that_earlier_releases_refuse_is_a_callback) {
-  const auto set_timer = [](std::uint32_t level, std::size_t name_bytes) {
-    step_stage s{level};
+  const auto set_timer = [](std::size_t name_bytes) {
+    step_stage s;
     std::string name{bots::callback_timer}, seen;
     name.resize(name_bytes, '0');
     s.program = [&](const bots::turn_request& request) {
@@ -306,9 +300,8 @@ BOOST_AUTO_TEST_CASE(only_a_timer_name_that_earlier_releases_refuse_is_a_callbac
     s.says(0, "a", 1'000);
     return s.dead_letters().empty() ? seen : s.dead_letters().at(0).row.error;
   };
-  BOOST_TEST(set_timer(4, bots::timer_name_bytes_max) == "fired");
-  BOOST_TEST(set_timer(4, bots::timer_name_bytes_max + 1) == "");
-  BOOST_TEST(set_timer(3, bots::timer_name_bytes_max + 1).ends_with("finish the upgrade"));
+  BOOST_TEST(set_timer(bots::timer_name_bytes_max) == "fired");
+  BOOST_TEST(set_timer(bots::timer_name_bytes_max + 1) == "");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

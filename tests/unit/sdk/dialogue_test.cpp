@@ -1,4 +1,6 @@
+// Stored data: dialogues that programs of 0.1.0 and 0.2.0 have suspended in the state, and that continue there.
 #include "signet/bot.hpp"
+#include "tests/unit/sdk/stored_dialogue.hpp"
 #include "tests/unit/sdk/things.capnp.h"
 #include "tests/unit/sdk/turns.hpp"
 
@@ -112,6 +114,8 @@ struct user {
     request.seed.fill(static_cast<std::uint8_t>(number));
     request.state = state;
     auto result = run_turn(*with, request);
+    if (result.journal && result.journal->what == journal_update::kind::suspend)
+      result.state = suspended_in_state(request, result);
     if (result.state && !result.error)
       state = *result.state;
     return result;
@@ -160,6 +164,17 @@ BOOST_AUTO_TEST_CASE(a_handler_waits_for_answers_and_goes_on_as_if_it_had_never_
   BOOST_TEST(ann.says("Hi").messages.at(0).type == "Ask");
   ann.is("Ann");
   BOOST_TEST(last_text(ann.says("Rome")) == "Hi Ann of Rome, bill 2, 2 20, 2000 ms, other");
+}
+
+BOOST_AUTO_TEST_CASE(a_dialogue_keeps_neither_the_id_of_a_request_nor_a_setting) {
+  user ann{&never_ends_program(), {}};
+  ann.says("Hello");
+  auto request = request_for(text_message("one"));
+  request.state = ann.state;
+  const auto first = run_turn(never_ends_program(), request);
+  ++request.id;
+  request.config = {{"token", "hush"}};
+  BOOST_TEST((run_turn(never_ends_program(), request).state == first.state.value()));
 }
 
 BOOST_AUTO_TEST_CASE(an_operator_is_shown_what_a_dialogue_waits_for) {

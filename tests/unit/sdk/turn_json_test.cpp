@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(the_lines_of_the_documentation_are_what_is_written) {
   BOOST_TEST(line.starts_with(R"({"id":7,"bot":"b0b0)"));
   BOOST_TEST(line.find(R"("state":{"count":2},"message":{"link":"1111)") != std::string::npos);
   BOOST_TEST(line.find(R"("type":"text")") != std::string::npos);
-  BOOST_TEST(line.ends_with(R"("text":"hello"}})"));
+  BOOST_TEST(line.find(R"("text":"hello"})") != std::string::npos);
   const auto result = read_result(R"({"id":7,"state":{"count":3},"send":[{"text":"hello yourself"}]})", request);
   BOOST_REQUIRE(result.state);
   BOOST_TEST(as_text(result.state->data) == R"({"count":3})");

@@ -31,6 +31,8 @@ inline turn_request request_for(turn_cause cause) {
   request.number = 3;
   request.now = wall_ms{1'700'000'001'000};
   request.seed.fill(0x5e);
+  request.contract = contract_of_journals;
+  request.begun = true;
   request.cause = std::move(cause);
   return request;
 }

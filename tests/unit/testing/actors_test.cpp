@@ -160,19 +160,4 @@ BOOST_AUTO_TEST_CASE(keys_sort_as_their_parts_do) {
   BOOST_TEST(rising[1].number(1) == INT64_MIN);
 }
 
-BOOST_AUTO_TEST_CASE(a_dialogue_keeps_neither_the_id_of_a_request_nor_a_setting) {
-  bots::turn_request request;
-  request.user.raw[0] = 1;
-  auto& message = request.cause.emplace<bots::message_arrived>();
-  message.type = "text";
-  message.body = to_bytes(as_bytes("ask who?"));
-  const auto first = run_turn(juggler_program(), request);
-  request.id = 7;
-  request.config = {{"token", "hush"}};
-  auto again = run_turn(juggler_program(), request);
-  BOOST_TEST((again.state == first.state.value()));
-  again.state->data.at(as_text(again.state->data).find("\"id\":0") + 5) = '7'; // as the first release wrote it
-  BOOST_TEST((bots::without_request_ids(again).state == first.state));
-}
-
 BOOST_AUTO_TEST_SUITE_END()

@@ -2,7 +2,6 @@
 // The conformance suite has the rules that all SDKs share.
 #include "saga.capnp.h"
 #include "tests/unit/sdk/things.capnp.h"
-#include "tests/unit/sdk/turns.hpp"
 #include "tests/unit/testing/failures.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -59,12 +58,6 @@ std::set<std::string> explored_replies_of(const script& run) {
     w.check_replay();
   });
   return replies;
-}
-
-bots::dialogue await_two_calls(context& c) {
-  const auto one = c.call("echo", 1, "a"), other = c.call("echo", 2, "b");
-  co_await one;
-  co_await other;
 }
 
 } // namespace
@@ -174,34 +167,6 @@ BOOST_AUTO_TEST_CASE(a_refused_answer_keeps_the_timeout_of_its_question) {
   w.advance(1min);
   alice.got("late");
   BOOST_TEST(has(failure_of([&] { w.cancel(alice); }), "alice has no suspended invocation"));
-}
-
-BOOST_AUTO_TEST_CASE(every_function_fails_until_the_upgrade_has_finished) {
-  const auto plain = [](std::function<void(context&)> use) -> script {
-    return [use](context& c) -> bots::dialogue { co_return use(c); };
-  };
-  for (const script& run : {
-           script{await_two_calls},
-           plain([](context& c) { static_cast<void>(c.sleep(1s)); }),
-           plain([](context& c) { static_cast<void>(c.all()); }),
-           plain([](context& c) { static_cast<void>(c.first(c.call("echo", 1, ""))); }),
-           plain([](context& c) { static_cast<void>(c.timeout(c.call("echo", 1, ""), 1s)); }),
-           plain([](context& c) { static_cast<void>(c.timeout(c.ask("Well?"), 1s)); }),
-           plain([](context& c) { c.tell("echo", 1, "", 1s); }),
-           plain([](context& c) { c.cancel("echo", 1); }),
-           plain([](context& c) { c.every("t", 1s); }),
-           plain([](context& c) { c.cron("t", "@daily"); }),
-           plain([](context& c) { c.http_all({}); }),
-           plain([](context& c) {
-             c.http_first({{"a", {.url = "https://a.invalid/"}}});
-           }),
-           plain([](context& c) { c.query("echo", 1, "q"); }),
-       }) {
-    auto request = bots::request_for(bots::text_message("go"));
-    request.contract = bots::contract_of_actors;
-    const auto error = bots::run_turn(scripted_bot{run}, request).error.value_or("none");
-    BOOST_TEST(has(error, "needs release 0.3.0 on every node; finish the upgrade"), error);
-  }
 }
 
 BOOST_AUTO_TEST_CASE(explore_varies_the_winner_of_calls_and_of_requests) {

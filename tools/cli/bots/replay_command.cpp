@@ -166,7 +166,7 @@ public:
 private:
   /// Told in fields where Cap'n Proto's bytes say little: in states.
   std::optional<std::string> find_difference(const past_turn& turn, const bots::turn_result& again) {
-    auto was = bots::without_request_ids(turn.result), is = bots::without_request_ids(again);
+    auto was = turn.result, is = again;
     auto difference = bots::find_difference(was, is);
     if (!difference || !put_fields(was, turn.release) || !put_fields(is, turn.release))
       return difference;
