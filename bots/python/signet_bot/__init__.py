@@ -20,17 +20,12 @@ from .bot import Bot, Kind
 from .context import Context
 from .errors import CallFailed, Error
 from .outside import Response
-from .protocol import CALL_TIMER, CONTRACT_OF_JOURNALS, HOUR_MS
+from .protocol import CALL_TIMER, HOUR_MS
 from .tables import Table, decode_key, encode_key
 from .waits import Call, Wait
 
-# Test environments use these, including copies of signet_testing.py from release 0.2.0.
-from .protocol import as_text as _as_text, read_bytes as _read_bytes, write_bytes as _write_bytes  # noqa: F401
-from .journal import split_state as _split  # noqa: F401
-
 __all__ = [
     "CALL_TIMER",
-    "CONTRACT_OF_JOURNALS",
     "HOUR_MS",
     "Bot",
     "Call",

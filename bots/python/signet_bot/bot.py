@@ -10,7 +10,7 @@ from .context import Context
 from .diagnostics import Run
 from .errors import LATE, Error, Lacking, Refused, describe
 from .invocation import Handler, Invocation
-from .journal import find_past
+from .journal import SUSPENDED_IN_STATE, ends_call_in_state, is_answer, read_journal
 from .outside import READ_ONLY
 from .protocol import HOUR_MS, Json, is_callback_timer
 from .serving import serve
@@ -178,8 +178,12 @@ class Bot(Kind):
             return kind
         if "query" in request:
             return self._run_query(kind, request)
-        past = find_past(request)
-        return {} if past is None else self._run_handler(kind, past, request)
+        if "journal" not in request and "cache" not in request:
+            if ends_call_in_state(request):
+                return {"error": SUSPENDED_IN_STATE, "rule": {"attempts": 1, "pause": True}}
+            if is_answer(request):  # nobody waits for it any more
+                return {}
+        return self._run_handler(kind, read_journal(request), request)
 
     def _find_kind(self, request: Json) -> Kind | Json:
         """The kind, or the result that reports its absence."""
@@ -235,7 +239,7 @@ class Bot(Kind):
     def _replay_to_step(self, request: Json) -> Attempt | Json:
         if isinstance(kind := self._find_kind(request), dict):
             return kind
-        past = find_past(request) or []
+        past = read_journal(request)
         if not (invocation := self._find_invocation(kind, past, request)):
             return {"needs_journal": True}
         try:
@@ -278,7 +282,7 @@ class Bot(Kind):
             out = invocation.result()
         if c.failure is not None and c._answered:
             rule["pause"] = False
-        if request.get("contract", 1) > 1 and (c.failure is not None or c._lacking or "error" in out):
+        if c.failure is not None or c._lacking or "error" in out:
             out["rule"] = rule
         if c._outside:
             out["outside"] = c._outside

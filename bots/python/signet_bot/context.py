@@ -1,17 +1,15 @@
 """The last layer of a context: mail to actors, waits and timers."""
 from __future__ import annotations
 
-import functools
 import hashlib
 import json
 from typing import Any, Callable, Container, Iterable
 
 from .diagnostics import current_run
 from .errors import Error, place_of_caller
-from .journal import find_past
 from .members import Member, StepFunction
 from .messages import Messages
-from .protocol import CALL_TIMER, CALLBACK_TIMER, HOUR_MS, PROGRESS_CHARACTERS_MAX, Json, write_bytes
+from .protocol import CALLBACK_TIMER, HOUR_MS, PROGRESS_CHARACTERS_MAX, Json, write_bytes
 from .step_closures import bind_variables, check_takes_key
 from .steps import make_policy
 from .suspension import Suspension
@@ -53,7 +51,6 @@ class Context(Messages):
         """
         mail = {**self._address(kind, key), **self._content(what, type, personal)}
         if after is not None:
-            self._need_workflows("a delayed tell")
             mail["due_ms"] = self.now_ms + max(0, _milliseconds(after))
         self._mail.append(mail)
 
@@ -82,7 +79,6 @@ class Context(Messages):
         Other exceptions and timeouts are retried, for 12 hours unless `attempts` or `retry_ms` is given. The function runs
         in another process, on a replayed copy of the handler, so only its result reaches the handler.
         """
-        self._need_workflows("c.run")
         if not (isinstance(name, str) and name and callable(function)):
             raise Error('c.run takes a name and a function, as in c.run("charge", lambda key: charge(order, key))')
         check_takes_key(function)
@@ -91,7 +87,6 @@ class Context(Messages):
 
     def signal(self, type: str) -> Call:
         """`await` gives the text or JSON value of the next tell or call of this type, which may already be in the mailbox."""
-        self._need_workflows("c.signal")
         if not self.actor:
             raise Error("only an actor receives signals; in a conversation, use c.ask")
         if not (isinstance(type, str) and type):
@@ -126,7 +121,6 @@ class Context(Messages):
 
         `fields` describes a form, such as [{"name": "age", "kind": "number"}].
         """
-        self._need_workflows("c.ask")
         if self.actor:
             raise Error("an actor cannot wait for a person; ask in the conversation")
         if type == "text":
@@ -139,12 +133,10 @@ class Context(Messages):
         self, kind: str, keys: Iterable[Any] | Table, what: Any, type: str = "text", personal: bool = True
     ) -> Wait:
         """`await` tells each actor in a list, or one for each key of a table, over as many turns as that takes."""
-        self._need_workflows("c.tell_many")
         return Tells(self, kind, keys, self._content(what, type, personal))
 
     def sleep(self, duration_ms: float) -> Wait:
         """A wait that ends after this time. Nothing else is handled meanwhile, as during a call."""
-        self._need_workflows("c.sleep")
         return Single(self, Member(max(0, _milliseconds(duration_ms))))
 
     def all(self, *waits: Any) -> Wait:
@@ -164,7 +156,6 @@ class Context(Messages):
         if key is NO_KEY:
             self._timers.append({"name": name})
         else:
-            self._need_workflows("cancelling the work of an actor")
             self._mail.append({"kind": "cancel", **self._address(name, key)})
 
     def remind(self, name: str, after_ms: float, text: str | bytes = "") -> None:
@@ -175,12 +166,10 @@ class Context(Messages):
 
     def every(self, name: str, interval_ms: float, text: str | bytes = "") -> None:
         """Like `remind`, but the timer recurs at an interval of at least a second. Missed runs are combined into one."""
-        self._need_workflows("c.every")
         self._set_schedule(name, {"every_ms": max(0, _milliseconds(interval_ms))}, text)
 
     def cron(self, name: str, rule: str, zone: str = "UTC", text: str | bytes = "") -> None:
         """Like `every`, with a rule such as "0 3 * * 1-5" in an IANA time zone. Raises Error if either is invalid."""
-        self._need_workflows("c.cron")
         self._set_schedule(name, {"cron": rule, "zone": zone or ""}, text)
 
     def _set_schedule(self, name: str, schedule: Json, text: str | bytes) -> None:
@@ -211,19 +200,10 @@ class Context(Messages):
     def _suspend(self, suspension: Suspension) -> None:
         if self._suspension:
             raise Error("a handler has one wait at a time; use c.all or c.first")
-        if not suspension.is_lone_call and not self._uses_journal:
-            raise Error("a handler that an earlier release has suspended can only await single calls")
         suspension.start(self)
         self._suspension, first = suspension, suspension.members[0]
         if suspension.is_lone_call and first.created_at[0] is self.request:
-            # It precedes the tells that the handler has made between c.call() and the await, as in release 0.2.0.
+            # It precedes the tells that the handler has made between c.call() and the await; fingerprints record this order.
             self._mail.insert(first.created_at[1], first.mail)
         else:
             self._mail += suspension.mail
-        if not self._uses_journal:
-            self.remind(CALL_TIMER, first.duration_ms, suspension.awaits)
-
-    @functools.cached_property
-    def _uses_journal(self) -> bool:
-        """False if the node has no journals, or if an earlier release has suspended this handler in its state."""
-        return self._has_workflows and ("journal" in self._now or not find_past(self._now))

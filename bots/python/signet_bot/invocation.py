@@ -15,7 +15,7 @@ from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .journal import join_state, split_state
 from .members import StepFunction
 from .outside import READ_ONLY
-from .protocol import CALL_TIMER, Json, address_of
+from .protocol import Json, address_of
 from .suspension import AWAITS_GROUP
 from .values import check_stored, containers
 
@@ -40,7 +40,6 @@ RETURNED_VALUE = (
 class Invocation:
     def __init__(self, c: Context, handler: Handler, rule: Json) -> None:
         self.c, self._handler, self.rule = c, handler, rule
-        self._past: list[Json] = []  # only without a journal
         self._newest = c.request  # of the turns that the handler has seen
         self._has_started = self._is_checked = self._has_refused = False
         self._cancels: list[Json] = []  # of the wait that has ended in this turn
@@ -70,7 +69,6 @@ class Invocation:
 
     def play(self, past: list[Json]) -> None:
         """Replays the turns that the handler has not seen yet, and runs the current one."""
-        self._past = [] if "journal" in self.c._now else past
         try:
             with watch_unawaited() as unawaited:
                 waits = self._run([*past, self.c._now])
@@ -220,8 +218,6 @@ class Invocation:
                 "waited for a group, a sleep or a timeout" if callee == AWAITS_GROUP else "called " + callee.lstrip("/")
             )
             raise Error(f"it has {did}, and now does not")
-        if "fingerprint" not in then:
-            return
         self._has_lacked_rows |= then.get("lacks_rows", False)
         cause = "; if a setting has changed, set it back and retry" if c._has_read_settings else ""
         if self._has_lacked_rows:
@@ -251,7 +247,7 @@ class Invocation:
             c._answer(*(("answer", "") if c.failure is None else ("refusal", "This could not be done.")))
         out = {
             "send": c._sent,
-            "timers": [{"name": CALL_TIMER}] * bool(self._past and not c._uses_journal) + c._timers,
+            "timers": c._timers,
             "seal": c._seals,
             "mail": self._cancels + c._mail,
             "rows": list(c._changed.values()),
@@ -260,7 +256,9 @@ class Invocation:
         out = {name: value for name, value in out.items() if value}
         if suspension and c._is_resumable and c.failure is None:
             c._outside += c._settings.take_new()
-        state = json.dumps(join_state(c.state, self._turns_in_state()))
+        # Stored data: a handler that a program of 0.2.0 has suspended stays for a rollback, until another one waits.
+        past = [] if suspension or self.steps_replayed else split_state(c.request)[1]
+        state = json.dumps(join_state(c.state, past))
         return out if state == json.dumps(c.request.get("state")) else {"state": json.loads(state), **out}
 
     def query_result(self) -> Json:
@@ -275,7 +273,7 @@ class Invocation:
 
     def _journal_update(self) -> Json | str | None:
         c = self.c
-        if not (c._suspension or self.steps_replayed) or not c._uses_journal:
+        if not (c._suspension or self.steps_replayed):
             return None
         if not c._suspension:
             return "keep" if self._has_refused and "message" in c._now else "end"  # a refused answer is awaited again
@@ -285,17 +283,3 @@ class Invocation:
     def _journal_fields(self) -> Json:
         assert self.c._suspension
         return {**self.c._suspension.journal_fields(), **({"resumable": True} if self.c._is_resumable else {})}
-
-    def _turns_in_state(self) -> list[Json]:
-        """Without a journal, a suspended handler is stored in the state."""
-        c = self.c
-        if not c._suspension:
-            return [] if self.steps_replayed else split_state(c.request)[1]
-        if c._uses_journal:
-            return []
-        left_out = ("id", "config", "contract", "begun", "moved", "checkpoints", "sent")
-        this = {name: value for name, value in c.request.items() if name not in left_out}
-        return [
-            *self._past,
-            {**this, "state": split_state(this)[0], "outside": c._outside, "calls": c._suspension.awaits},
-        ]

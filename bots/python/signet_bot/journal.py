@@ -1,13 +1,18 @@
-"""The earlier turns of a suspended handler. They come from the node's journal, or from the state if the node has none."""
+"""The earlier turns of a suspended handler, which come from the node's journal."""
 from __future__ import annotations
 
 import json
-import re
 from typing import Any
 
 from .protocol import CALL_TIMER, Json, address_of
 
+SUSPENDED_IN_STATE = (
+    "an earlier release has suspended this handler in its state, and this SDK cannot resume it; "
+    "roll back to that release, and then retry the dead letter"
+)
 
+
+# Stored data: programs of 0.2.0 wrap the state together with the turns of a handler that waits for a call.
 def split_state(request: Json) -> tuple[Any, list[Json]]:
     """The state, and the turns of a handler that is suspended in it."""
     state = request.get("state")
@@ -20,17 +25,22 @@ def join_state(state: Any, past: list[Json]) -> Any:
     return {"$state": state, "$past": past} if past else state
 
 
-def find_past(request: Json) -> list[Json] | None:
-    """The turns of the handler that this request resumes. None: it is an answer for which nobody waits any more."""
-    if "journal" in request or "cache" in request:
-        return [_read_step(step) for step in request.get("journal", ())]
+def ends_call_in_state(request: Json) -> bool:
+    """Whether the cause is the answer or the deadline for which a handler waits that is suspended in the state."""
     mail, timer, past = request.get("mail", {}), request.get("timer", {}), split_state(request)[1]
-    if mail.get("kind") in ("answer", "refusal"):
-        is_awaited = past and (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), address_of(mail))
-        return past if is_awaited else None
-    if timer.get("name") != CALL_TIMER or not re.match("[a-z0-9_-]*/[a-z0-9_-]+/", timer.get("text", "")):
-        return []
-    return past if past and past[-1]["calls"] == timer["text"] else None if request.get("contract") == 2 else []
+    if not past:
+        return False
+    if is_answer(request):
+        return (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), address_of(mail))
+    return (timer.get("name"), timer.get("text")) == (CALL_TIMER, past[-1]["calls"])
+
+
+def is_answer(request: Json) -> bool:
+    return request.get("mail", {}).get("kind") in ("answer", "refusal")
+
+
+def read_journal(request: Json) -> list[Json]:
+    return [_read_step(step) for step in request.get("journal", ())]
 
 
 def _read_step(step: Json) -> Json:

@@ -48,7 +48,7 @@ class Messages(Outside):
     def _origin(self) -> Json:
         """The field reply_to, with the link of the person's message that has caused this work, if there is one."""
         link = self.message["link"] if self.message else (self.mail or {}).get("reply_to")
-        return {"reply_to": link} if link and self._has_workflows else {}
+        return {"reply_to": link} if link else {}
 
     def _answer(self, kind: str, text: str | bytes, type: str = "text") -> bool:
         if not self.mail or self.mail["kind"] != "call":

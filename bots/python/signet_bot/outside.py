@@ -61,7 +61,7 @@ class Outside(Turn):
         if self.request is not self._now:
             raise Lacking()
         self._need_recorded_calls()
-        if self._has_workflows and not self.request.get("begun"):
+        if not self.request.get("begun"):
             self._ask_node(begin=True)
         return self._record(name, self._run_effect(name, call))
 
@@ -135,7 +135,6 @@ class Outside(Turn):
 
     def query(self, kind: str, key: Any, name: str, text: str | bytes = "") -> str | bytes:
         """The reply of a query of an actor of this bot. It does not wait behind a suspended handler. A refusal raises CallFailed."""
-        self._need_workflows("c.query")
         request = {"url": f"{QUERY_URL}{kind}/{encode_key(key, True)}", "method": "POST", **write_bytes(text, "text")}
         self._claim(own := QUERY_URL + str(sum(each.startswith(QUERY_URL) for each in self._asked)))
         if (raw := self._kept(own)) is None:
@@ -148,7 +147,6 @@ class Outside(Turn):
         return as_text(response.body)
 
     def _read_requests(self, function: str, requests: Iterable[tuple[str, Json | str]]) -> list[tuple[str, Json]]:
-        self._need_workflows(function)
         out = [(name, _request(each) if isinstance(each, str) else _request(**each)) for name, each in requests]
         if len(out) > WAITS_MAX:
             raise Error(f"{function} has more than {WAITS_MAX} requests")

@@ -11,7 +11,6 @@ Json = dict[str, Any]
 CALL_TIMER = "signet:call"
 CALLBACK_TIMER = "signet:callback with the SHA-256 "
 PROGRESS_CHARACTERS_MAX = 1024
-CONTRACT_OF_JOURNALS = 3
 HOUR_MS = 3_600_000
 WAITS_MAX = 100
 MEMBERS_MAX = 10_000  # of c.all, which starts them over several turns

@@ -88,7 +88,7 @@ class Table:
         return self._read(name, name + "\n", limit)
 
     def _locate(self, key: Any, end: str) -> str:
-        """Earlier releases stored a text of twenty digits without the mark, and found it again by that text."""
+        # Stored data: programs of 0.2.0 and 0.3.0 stored a text of twenty digits without the mark.
         marked, plain = _encode_row_key(key), encode_key(key)
         if marked == plain or self._has(self._name, marked, end) or not self._has(self._name, plain, end):
             return marked

@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 
 from .errors import Error, Lacking, Refused
 from .journal import split_state
-from .protocol import CONTRACT_OF_JOURNALS, Json, read_bytes
+from .protocol import Json, read_bytes
 from .recorded_settings import RecordedSettings
 from .row_socket import row_socket
 from .tables import Table, decode_key
@@ -123,14 +123,6 @@ class Turn:
             raise Error("c.validate takes the condition first, and then the sentence")
         if not holds:
             self.refuse(sentence)
-
-    @property
-    def _has_workflows(self) -> bool:
-        return self._now.get("contract", 1) >= CONTRACT_OF_JOURNALS
-
-    def _need_workflows(self, function: str) -> None:
-        if not self._has_workflows:
-            raise Error(f"{function} needs release 0.3.0 on every node; finish the upgrade")
 
     def _read_rows(self, wanted: Json) -> Json:
         is_current = self.request is self._now and not self._lacking

@@ -80,7 +80,6 @@ class Call(Single):
 
 class Group(Wait):
     def __init__(self, c: Context, kind: str, waits: tuple[Any, ...]) -> None:
-        c._need_workflows("c." + kind)
         members = list(waits[0] if len(waits) == 1 and hasattr(waits[0], "__iter__") else waits)
         if not all(isinstance(each, Single) for each in members):
             raise Error(f"c.{kind}: a group holds only calls, steps, signals and sleeps")
@@ -99,7 +98,6 @@ class Group(Wait):
 
 class Timeout(Wait):
     def __init__(self, c: Context, wait: Wait, duration_ms: int) -> None:
-        c._need_workflows("c.timeout")
         if not isinstance(wait, Wait):
             raise Error("c.timeout takes a wait, such as the value of c.call or c.all, without await")
         wait._use()

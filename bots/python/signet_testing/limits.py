@@ -5,8 +5,7 @@ import json
 import re
 from typing import Any
 
-import signet_bot
-from signet_bot.protocol import is_callback_timer
+from signet_bot.protocol import is_callback_timer, read_bytes
 
 from .records import Json
 
@@ -14,7 +13,7 @@ KIB = 1024
 
 
 def _size(fields: Json, as_text: str = "text") -> int:
-    return len(signet_bot._read_bytes(fields, as_text))
+    return len(read_bytes(fields, as_text))
 
 
 def _stored_size(value: Any) -> int:

@@ -7,7 +7,7 @@ import re
 from typing import Any
 
 import signet_bot
-from signet_bot import CALL_TIMER
+from signet_bot.protocol import CALL_TIMER, read_bytes
 from signet_bot.schedules import next_run
 
 from .client_requests import as_message, is_response
@@ -91,7 +91,7 @@ class Mailboxes:
             if row["value"] is None or row.get("about") in self._erased:
                 del where.rows[row["key"]]
         for timer in result.get("timers", ()):
-            if "after_ms" in timer and timer["name"] != CALL_TIMER:
+            if "after_ms" in timer:
                 timer["after_ms"] -= delay_ms
             self._change_timer(where, timer)
         for mail in result.get("mail", ()):
@@ -106,12 +106,7 @@ class Mailboxes:
 
     def _change_timer(self, where: Conversation, timer: Json) -> None:
         where.timers.pop(timer["name"], None)
-        if timer["name"] == CALL_TIMER and not where.suspended and (where.deadline or "/" in timer.get("text", "")):
-            # A copy of signet_bot.py from release 0.2.0 has no journal, and marks a call with this timer.
-            where.deadline = None
-            if "after_ms" in timer:
-                self._block(where, timer["text"], self.now_ms + timer["after_ms"], [timer["text"]])
-        elif schedule := {name: timer.pop(name) for name in SCHEDULE_FIELDS if name in timer}:
+        if schedule := {name: timer.pop(name) for name in SCHEDULE_FIELDS if name in timer}:
             self._set_timer(where, {**timer, "due_ms": next_run(schedule, self.now_ms, self.now_ms)}, schedule)
         elif "after_ms" in timer or "due_ms" in timer:
             self._set_timer(where, {"due_ms": self.now_ms + timer.pop("after_ms", 0), **timer}, None)
@@ -182,7 +177,7 @@ class Mailboxes:
     def _send(self, where: Conversation, to: str, message: Json) -> None:
         if version := message.get("version"):
             head = version["number"].to_bytes(4, "big") + bytes.fromhex(version["link"])
-            content = message.get("type", "text").encode() + b"\0" + signet_bot._read_bytes(message, "text")
+            content = message.get("type", "text").encode() + b"\0" + read_bytes(message, "text")
             self._objects[version["object"]] = version, head + content
         if "audience" in message:
             for who in set(message.pop("audience")) - self._erased:

@@ -5,8 +5,7 @@ import hashlib
 import json
 from typing import TYPE_CHECKING, Any
 
-import signet_bot
-from signet_bot.protocol import NO_DEADLINE
+from signet_bot.protocol import NO_DEADLINE, as_text, read_bytes, write_bytes
 
 from .client_requests import CLIENT_CALL, take_callback
 from .records import Conversation, Json, id_of
@@ -17,7 +16,7 @@ if TYPE_CHECKING:
 
 def value_of(message: Json) -> Any:
     """A text, or the JSON value of an object."""
-    body = signet_bot._as_text(signet_bot._read_bytes(message, "text"))
+    body = as_text(read_bytes(message, "text"))
     return body if message.get("type", "text") == "text" else json.loads(body)
 
 
@@ -63,7 +62,7 @@ class Person:
 
     def _post(self, to: Conversation, what: Any, type: str, **fields: Any) -> None:
         body = what if type == "text" or isinstance(what, bytes) else json.dumps(what)
-        mail = {"actor": to.name, "about": self.id, "type": type, **signet_bot._write_bytes(body, "text"), **fields}
+        mail = {"actor": to.name, "about": self.id, "type": type, **write_bytes(body, "text"), **fields}
         self._world._post(self._world._at(to.bot, "user/" + self.id), mail)
 
     def query(self, name: str, actor: Any = None, text: str = "") -> Any:

@@ -9,6 +9,7 @@ import tempfile
 import weakref
 
 import signet_bot
+from signet_bot.protocol import read_bytes, write_bytes
 
 from .handler_cache import HandlerCache
 from .mailboxes import Mailboxes
@@ -81,21 +82,21 @@ class Programs(Mailboxes):
     def _answer_itself(self, where: Conversation, asked: Json, outside: list[Json]) -> Json | None:
         kind, _, name = asked["url"].partition("/")
         if asked["url"].startswith(QUERY_URL):
-            text = signet_bot._read_bytes(asked, "text")
+            text = read_bytes(asked, "text")
             reply = self._query(self._at(where.bot, name), asked["headers"]["name"], text, asked["headers"]["about"])
             if "error" in reply:
                 return {"error": reply["error"]}
-            status, body = 200 if reply["kind"] == "answer" else 400, signet_bot._read_bytes(reply, "text")
+            status, body = 200 if reply["kind"] == "answer" else 400, read_bytes(reply, "text")
             outside.append(record_response(asked["name"], status, {"type": reply["type"]}, body))
             return None
         answer = self._objects.get(name, ({}, b""))[1] if kind == "signet:object" else self._upload(name, asked)
         if asked["name"]:
-            outside.append({"name": asked["name"], **signet_bot._write_bytes(answer, "answer")})
+            outside.append({"name": asked["name"], **write_bytes(answer, "answer")})
         return None
 
     def _upload(self, name: str, asked: Json) -> bytes:
         with self._file(name + ".made").open("ab") as made:
-            made.write(signet_bot._read_bytes(asked, "text"))
+            made.write(read_bytes(asked, "text"))
         size = self._file(name).write_bytes(self._file(name + ".made").read_bytes())
         return json.dumps({"file": name, "root": name, "size": size}).encode()
 
@@ -105,7 +106,7 @@ class Programs(Mailboxes):
         if (name if kind == "user" else f"{kind}/{name}") not in program.describe().get("queries", ()):
             owner = "this bot" if kind == "user" else f'the kind "{kind}"'
             return {"error": f'{owner} has no on_query("{name}")', "trace": ""}
-        mail = {"kind": "call", "actor": "", "type": "text", **signet_bot._write_bytes(text, "text")}
+        mail = {"kind": "call", "actor": "", "type": "text", **write_bytes(text, "text")}
         mail.update({"about": asker} if asker else {})
         request: Json = {**self._common_fields(where), "query": name, "number": 0, "attempt": 1, "mail": mail}
         while read := (result := self._cache.run(program.turn, request)).get("read"):

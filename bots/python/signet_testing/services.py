@@ -6,7 +6,7 @@ import re
 import urllib.parse
 from typing import Any, Callable
 
-import signet_bot
+from signet_bot.protocol import write_bytes
 
 from .limits import KIB, check_request
 from .records import Json
@@ -17,7 +17,7 @@ RESPONSE_BYTES_MAX, REDIRECTS_MAX = 64 * KIB, 5
 
 def record_response(name: str, status: int, headers: dict[str, str], body: bytes) -> Json:
     head = f"{status}\n" + "".join(f"{key}:{text}\n" for key, text in headers.items()) + "\n"
-    return {"name": name, **signet_bot._write_bytes(head.encode() + body, "answer")}
+    return {"name": name, **write_bytes(head.encode() + body, "answer")}
 
 
 def fetch_together(services: Services, requests: list[Json], first: bool, outside: list[Json]) -> Json | None:

@@ -5,7 +5,7 @@ import { BotError } from './errors.js'
 import { Invocations } from './invocations.js'
 import { Kind, RETRY_OPTIONS, type KindOptions, type RetryOptions } from './kind.js'
 import { checkOptions } from './options.js'
-import { CONTRACT, isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
+import { isAnswer, type Manifest, type TurnRequest, type TurnResult } from './protocol.js'
 import { serve } from './serve.js'
 import { checkName } from './table.js'
 
@@ -95,8 +95,6 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
   }
 
   async #turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult> {
-    if ((request.contract ?? 1) < CONTRACT)
-      return { error: 'a TypeScript bot needs release 0.3.0 on every node; finish the upgrade' }
     const kindName = request.actor && splitOnce(request.actor, '/')[0]
     const kind = kindName ? this.#kinds.get(kindName) : (this as Kind<State> as Kind)
     if (!kind) return { error: `this version of the bot has no actorKind("${kindName}")`, outside: request.outside }

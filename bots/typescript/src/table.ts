@@ -70,7 +70,7 @@ export class Table<Value> {
     this.#execution.changes.rows.set(row.key, row)
   }
 
-  /** Earlier releases found the row of a number also by the text of its twenty digits. */
+  /** Stored data: programs of 0.3.0 found the row of a number also by the text of its twenty digits. */
   #locate(key: Key, end: string): string {
     const [marked, plain] = [encodeRowKey(key), encodeKey(key)]
     if (marked === plain || this.#has(this.#name, marked, end) || !this.#has(this.#name, plain, end)) return marked

@@ -53,10 +53,3 @@ test('a turn has no result if a function that was called without await throws', 
   const done = spawn(FORGETS_AWAIT, [{ contract: 3, message: { link: '11', type: 'text', text: '' } }])
   assert.deepEqual([done.status, done.stdout], [1, ''])
 })
-
-test('an older cluster is told to finish its upgrade', () => {
-  const { results } = run({ contract: 2, message: { link: '11', type: 'text', text: '' } })
-  assert.deepEqual(results, [
-    { id: 0, error: 'a TypeScript bot needs release 0.3.0 on every node; finish the upgrade' }
-  ])
-})

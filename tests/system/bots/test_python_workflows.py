@@ -1,4 +1,4 @@
-"""What the conformance suite cannot express about workflows in Python: handles, misuse, old nodes and the schedule vectors."""
+"""What the conformance suite cannot express about workflows in Python: handles, misuse, stored handlers and the schedule vectors."""
 import asyncio
 import datetime
 import json
@@ -208,21 +208,18 @@ class Handles(unittest.TestCase):
         alice.got("ended 1")
         self.assertEqual((world.state("box", "a"), len(effects)), ("released", 1))
 
-    def test_every_new_function_fails_during_an_upgrade(self):
-        for handler in (
-            lambda c: c.sleep(1),
-            lambda c: c.all(),
-            lambda c: c.first(c.call("box", "a", "")),
-            lambda c: c.timeout(c.call("box", "a", ""), 1),
-            lambda c: c.tell("box", "a", "", after=1),
-            lambda c: c.cancel("box", "a"),
-            lambda c: c.every("t", 1_000),
-            lambda c: c.cron("t", "@daily"),
-            lambda c: c.http_all([]),
-            lambda c: c.http_first([]),
-            lambda c: c.query("box", "a", "state"),
-        ):
-            self.assertIn("finish the upgrade", make_bot(handler).turn(request(1, "go", contract=2))["error"])
+    def test_a_handler_that_is_suspended_in_the_state_is_kept_for_a_rollback(self):
+        """Stored data: the state of a program of 0.2.0 that waits for a call."""
+        bot = make_bot(lambda c: setattr(c, "state", c.state + 1))
+        past = [{**request(4, "go"), "calls": "/box/a"}]
+        state = {"$state": 1, "$past": past}
+        answer = {"kind": "answer", "actor": "box/a", "call": 4, "type": "text", "text": "a"}
+        for cause in {"mail": answer}, {"timer": {"name": "signet:call", "due_ms": 1, "text": "/box/a"}}:
+            failed = bot.turn(request(5, state=state, **cause))
+            self.assertIn("roll back", failed.pop("error"))
+            self.assertEqual(failed, {"id": 5, "rule": {"attempts": 1, "pause": True}})
+        self.assertEqual(bot.turn(request(5, state=state, mail={**answer, "call": 3})), {"id": 5})
+        self.assertEqual(bot.turn(request(5, "go", state))["state"], {"$state": 2, "$past": past})
 
 
 class Queries(unittest.TestCase):

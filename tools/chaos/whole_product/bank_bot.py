@@ -4,15 +4,11 @@ Sequence 2 makes one more call before the debit. A broken release fails after th
 """
 import json
 import socket
-import typing
 
 import signet_bot
 
 SEQUENCE, IS_BROKEN, SERVICE = json.loads("""SETTINGS""")
 ACCOUNTS, TELLERS = 4, 3
-# The previous release has neither journals nor impersonal mail, and its deadlines abandon a callee.
-HAS_JOURNALS = hasattr(signet_bot, "CONTRACT_OF_JOURNALS")
-MAIL: dict[str, typing.Any] = {"personal": False} if HAS_JOURNALS else {}
 
 bot = signet_bot.Bot("bank", version="VERSION", network=True)
 teller, account = bot.actor_kind("teller", attempts=2, pause=False), bot.actor_kind("account")
@@ -20,7 +16,7 @@ teller, account = bot.actor_kind("teller", attempts=2, pause=False), bot.actor_k
 
 @bot.on("Transfer")
 def request_transfer(c: signet_bot.Context) -> None:
-    c.tell("teller", c.object()["id"] % TELLERS, c.object(), type="Transfer", **MAIL)
+    c.tell("teller", c.object()["id"] % TELLERS, c.object(), type="Transfer", personal=False)
 
 
 @bot.on("text")
@@ -39,24 +35,24 @@ async def audit(c: signet_bot.Context) -> None:
 
 @teller.on("Transfer")
 async def transfer(c: signet_bot.Context) -> None:
-    request = {**c.object(), "path": SEQUENCE if HAS_JOURNALS else 0}
+    request = {**c.object(), "path": SEQUENCE}
     if SEQUENCE == 2:
-        await c.call("account", request["from"], "check", **MAIL)
+        await c.call("account", request["from"], "check", personal=False)
     try:
         await c.call(
             "account",
             request["from"],
             request,
             type="Debit",
-            within_ms=request["within_ms"] if HAS_JOURNALS else 24 * signet_bot.HOUR_MS,
-            **MAIL,
+            within_ms=request["within_ms"],
+            personal=False,
         )
     except signet_bot.CallFailed:  # a debit that is late may still count
-        c.tell("account", request["from"], request, type="Undo", **MAIL)
+        c.tell("account", request["from"], request, type="Undo", personal=False)
         return
     if IS_BROKEN and request["amount"] == 13:
         raise signet_bot.Error("a bug")
-    await c.call("account", request["to"], request, type="Credit", **MAIL)
+    await c.call("account", request["to"], request, type="Credit", personal=False)
 
 
 def pay_fee(request: dict[str, int], key: str) -> str:
