@@ -94,6 +94,7 @@ bool waits(const read_txn& txn, const permalink& bot, const standing& now, const
     }
     case kind::online:
     case kind::offline: {
+      // Stored data: early logs, whose bots were started with rules 0.
       if (read_charter(txn, bot).rules == 0)
         return true;
       const auto row = find_presence(txn, bot, now.user);
@@ -189,6 +190,7 @@ void wake_letter(write_txn& txn, const permalink& bot, charter_row& charter, std
 }
 /// Nobody waits at it. If there are too many of those, the oldest goes.
 void rest_letter(write_txn& txn, const permalink& bot, bot_row& row, charter_row& charter, std::uint64_t number) {
+  // Stored data: early logs, whose bots were started with rules 0.
   if (charter.rules == 0)
     return;
   put<table::resting_letters>(txn, {bot, number}, {});
@@ -375,6 +377,7 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
       txn.erase(where, last->key);
   erase_invocations_of(txn, bot, user);
   write_invocation_status(txn, {bot, user}, {});
+  // Stored data: logs below level 3.
   if (find_level(txn) >= level_of_journals)
     cancel_seals(txn, bot, user);
   if (const auto stood = get<table::conversations>(txn, {bot, user})) {
@@ -428,6 +431,7 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
   const auto charter = read_charter(txn, bot);
   std::vector<standing> all;  // few, or each once: found from the end
   std::size_t happened = 0;
+  // Stored data: logs below level 4.
   const bool has_signals = find_level(txn) >= level_of_checkpoints;
   const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
@@ -443,6 +447,7 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
       ++happened;
       continue;
     }
+    // Stored data: early logs, whose bots were started with rules 0.
     const bool paused = charter.rules == 0 && (row.paused || conversation.status == conversation_status::paused);
     // The retry of one dead letter may wait for a call while the conversation stands at another.
     const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == cancel_timer ||
@@ -479,6 +484,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
   auto charter = read_charter(txn, bot);
   std::uint32_t sent = 0;  // by the turns before
   auto item = turns.size();
+  // Stored data: logs below level 4.
   const bool has_spans = find_level(txn) >= level_of_spans;
   const bool has_journals = find_level(txn) >= level_of_journals;
   for (const auto& turn : turns) {
@@ -587,6 +593,7 @@ void note_presence(write_txn& txn, log_index index, const permalink& user, bool 
 }
 
 void watch_presence(write_txn& txn, log_index index, const permalink& bot) {
+  // Stored data: early logs, whose bots were started with rules 0.
   if (read_charter(txn, bot).rules == 0)
     return;
   const auto release = find_release(txn, bot);
@@ -658,6 +665,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       if (!txn.get(table::identities::ref, order.user.view()) && !get<table::actors>(txn, who))
         return ec::not_found;
       auto conversation = get<table::conversations>(txn, who).value_or(conversation_row{});
+      // Stored data: early logs, whose bots were started with rules 0.
       const bool stands = conversation.letter != 0 && charter.rules > 0;
       const auto letter = conversation.letter;
       if (pause)
@@ -722,6 +730,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
     case todo::configure: write_settings(txn, order.bot, order.settings); return ec::ok;
     case todo::move: return move_invocations(txn, order);
     case todo::cancel:
+      // Stored data: logs below level 4.
       if (order.step != 0 && find_level(txn) >= level_of_checkpoints)
         return request_abort(txn, order.bot, order.user, order.step);
       return request_cancellation(txn, order.bot, order.user);

@@ -198,6 +198,7 @@ void erase_journals_set_aside_by(write_txn& txn, const permalink& bot, const per
     }
 }
 
+// Stored data: calls that wait in a log below level 3.
 void pin_waiting_calls(write_txn& txn) {
   std::vector<invocation_key> callers;
   scan<table::bot_timer_names>(txn, {}, [&, rows = txn.rows_so_far()](const bot_timer_name_key& key, const due_row&) {
