@@ -130,6 +130,7 @@ private:
   result<mqtt::packet> await(const std::function<bool(const mqtt::packet&)>& wanted, const char* what);
   /// Puts a publish where next() or ask() finds it.
   status keep(mqtt::packet what);
+  status subscribe_to_json(const std::string& topic);
   void keep_json_answer(bytes_view payload);
   result<identity_answer> ask(bytes request, std::uint64_t correlation);
 
@@ -140,6 +141,7 @@ private:
   std::deque<mqtt::publish> answers_;  // on signet/v1/identity
   std::map<std::uint64_t, std::optional<json_answer>> posted_;
   std::deque<nlohmann::json> progress_;
+  std::set<std::string> json_topics_;  // those of topics_ that carry JSON
   std::size_t unread_bytes_ = 0;       // of arrived_ and answers_
   std::set<std::string> topics_;       // subscribed to
   pinned_node node_;

@@ -19,10 +19,15 @@ error refusal_of(const nlohmann::json& answer) {
 
 } // namespace
 
+status client::subscribe_to_json(const std::string& topic) {
+  json_topics_.insert(topic);
+  return topics_.contains(topic) ? status{} : subscribe({topic});
+}
+
 result<std::uint64_t> client::post(const std::string& topic, nlohmann::json request, bytes_view data) {
   mqtt::publish packet;
   packet.topic = "signet/v1/" + topic;
-  if (auto subscribed = topics_.contains(packet.topic) ? status{} : subscribe({packet.topic}); !subscribed)
+  if (auto subscribed = subscribe_to_json(packet.topic); !subscribed)
     return tl::make_unexpected(subscribed.error());
   request["id"] = ++last_correlation_;
   posted_[last_correlation_] = std::nullopt;
@@ -31,10 +36,7 @@ result<std::uint64_t> client::post(const std::string& topic, nlohmann::json requ
   return send(std::move(packet)).map([&] { return last_correlation_; });
 }
 
-status client::follow_progress() {
-  const std::string topic = "signet/v1/progress";
-  return topics_.contains(topic) ? status{} : subscribe({topic});
-}
+status client::follow_progress() { return subscribe_to_json("signet/v1/progress"); }
 
 void client::keep_json_answer(bytes_view payload) {
   const auto line = as_text(payload).substr(0, as_text(payload).find('\n'));
