@@ -97,7 +97,7 @@ void bot_hosts::run(std::uint64_t host, turn_in_progress what, loaded_conversati
   queue_.start_run(what, where);
   const bool has_lost_rows = drop_erased_rows(context_.reads, what);
   const bool has_same_inputs = std::exchange(what.changes, context_.changes) == context_.changes && !has_lost_rows;
-  auto order = order_for(context_, where, what);
+  auto order = order_for(where, what);
   if (auto sent = std::exchange(what.sent, {}); has_same_inputs && !what.is_given_up())
     order.sent = std::move(sent);
   order.host = host;
@@ -342,7 +342,8 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
       found->isolate();
     if (at_fault && (whose != fault::overdue || turn.in_full))
       queue_.fail_turn(turn.begun, why);
-    else if (turn.begun.is_given_up() || turn.begun.has_fixed_time() || turn.begun.turn.outside != found->ahead.outside)
+    else if (turn.begun.is_given_up() || turn.begun.checkpoints.has_fixed_time() ||
+             turn.begun.turn.outside != found->ahead.outside)
       queue_.run_again(turn.begun); // it keeps its results
     else
       queue_.enqueue(turn.user, *found);

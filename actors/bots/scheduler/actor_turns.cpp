@@ -259,7 +259,7 @@ private:
   std::string self() const { return name_as_actor(where_.party.actor, turn_.user); }
 
   std::optional<std::string> add_step() {
-    const auto step = bots::make_step(context_.reads.request_for(order_for(context_, where_, of_)), result_);
+    const auto step = bots::make_step(context_.reads.request_for(order_for(where_, of_)), result_);
     const journal none;
     const auto& before = turn_.marks.resumes ? inputs_.journal : none;
     const auto size_bytes = before.size_bytes + bots::size_of(step);

@@ -225,8 +225,7 @@ bool add_journal(conversation_queue& queue, turn_in_progress& what, run_bot_turn
   return !order.journal.empty();
 }
 
-run_bot_turn order_for(const scheduler_context& context, const loaded_conversation& where,
-                       const turn_in_progress& what) {
+run_bot_turn order_for(const loaded_conversation& where, const turn_in_progress& what) {
   const auto& turn = what.turn;
   auto marks = turn.marks;
   marks.begun = what.may_act();

@@ -23,7 +23,6 @@ void choose_release(scheduler_context& context, const loaded_conversation& where
 /// Adds the journal to the order, unless its host has cached the handler. False: it was erased after the turn began.
 bool add_journal(conversation_queue& queue, turn_in_progress& what, run_bot_turn& order);
 /// Without a host, an id or the journal.
-run_bot_turn order_for(const scheduler_context& context, const loaded_conversation& where,
-                       const turn_in_progress& what);
+run_bot_turn order_for(const loaded_conversation& where, const turn_in_progress& what);
 
 } // namespace signet

@@ -58,10 +58,8 @@ void add_python_file(archive_entries& entries, const std::filesystem::path& path
 bytes package_python_script(bytes_view source, const std::string& file_name) {
   std::string out = "#!/usr/bin/env python3\nimport sys, types\n_signet_modules = {\n";
   for (const auto& file : python_module_files)
-    out += "    " + std::string{file.script_entry} +
-           ",
-           ";
-           out += "}\n";
+    out += "    " + std::string{file.script_entry} + ",\n";
+  out += "}\n";
   out += python_importer;
   // A traceback prints the statement that failed, so the encoded source is in a statement of its own.
   out += "_signet_source = bytes.fromhex('" + to_hex(source) + "'), bytes.fromhex('" + to_hex(as_bytes(file_name));
