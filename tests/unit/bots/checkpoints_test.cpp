@@ -319,7 +319,8 @@ BOOST_AUTO_TEST_CASE(a_call_that_has_acted_completes_after_an_upgrade_that_outla
     s.must_apply(level_raised_entry(storage::level_served_min));
     s.start();
     const std::string effects = has_failed ? "bc" : "abc";
-    s.work_until(effects);
+    for (int step = 0; step < 100 && courier_service.calls != effects; ++step)
+      s.work_for(1);
     s.restart();
     s.advance(60'000);
     BOOST_TEST(courier_service.calls == effects + "c", "only the effect that was in progress is repeated");

@@ -85,6 +85,7 @@ struct stage {
     must_apply(bot_started_entry(bot()));
     turn.release = row().release;
     turn.now = now.wall;
+    turn.seed.raw.fill(1);
     must_apply(bot_committed_entry(bot(), row().epoch, std::vector{std::move(turn)}, {}));
   }
   void order(bot_order_given::kind what, std::uint64_t number = 0, const permalink& user = {}) {
