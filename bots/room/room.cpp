@@ -96,7 +96,8 @@ bool may_admit(context& c, Admit::Reader request) {
     return std::ranges::none_of(managers, [&](const auto& each) { return each.second.getRank() < own->getRank(); });
   if (!managers.empty())
     return false;
-  // A room that has lost its state, or that an earlier release has run, cannot know who has succeeded its owner.
+  // A room that has lost its state cannot know who has succeeded its owner.
+  // Stored data: neither can one that an earlier release of this bot has run.
   const auto members = c.table<Member>("members");
   const bool is_vacant = members.after("", 1).empty() || (members.find(c.user()) && !members.find(*owner_of(c)));
   return owner_of(c) == c.user() || (is_vacant && has_group_name(c) && request.getCharter() > 0);

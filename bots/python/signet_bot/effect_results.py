@@ -1,4 +1,4 @@
-"""How the result of an effect is recorded. Text and bytes are recorded as they are, as in every earlier release."""
+"""How the result of an effect is recorded. Text and bytes are recorded as they are."""
 from __future__ import annotations
 
 import json

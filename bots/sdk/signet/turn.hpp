@@ -131,12 +131,6 @@ struct actor_mail {
   text_map headers{};      ///< of a request that has come through a hook; names in lower case
   bool answers() const { return kind >= mail_kind::answer; }
   bool operator==(const actor_mail&) const = default;
-
-  /// Visitors of turn_cause that have no case for mail see it as a message without a link. The next conversion on this thread replaces it.
-  operator message_arrived&() const {
-    thread_local message_arrived copy;
-    return copy = {{}, {}, {}, {}, {}, {}, type, {}, body};
-  }
 };
 using turn_cause = std::variant<message_arrived, timer_fired, presence_changed, message_sealed, actor_mail>;
 

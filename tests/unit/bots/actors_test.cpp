@@ -194,17 +194,6 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   BOOST_TEST(dead_letters().at(0).row.error.starts_with("the journal of this handler was deleted"));
 }
 
-BOOST_AUTO_TEST_CASE(a_visitor_with_the_four_causes_of_the_first_release_still_compiles) {
-  struct visitor {
-    std::string operator()(const bots::message_arrived& message) const { return message.type; }
-    std::string operator()(const bots::timer_fired&) const { return "timer"; }
-    std::string operator()(const bots::presence_changed&) const { return "presence"; }
-    std::string operator()(const bots::message_sealed&) const { return "seal"; }
-  };
-  bots::turn_cause cause = bots::actor_mail{.type = "Book"};
-  BOOST_TEST((std::visit(visitor{}, cause) == "Book" && std::visit(visitor{}, std::as_const(cause)) == "Book"));
-}
-
 BOOST_FIXTURE_TEST_CASE(who_was_just_answered_may_be_called, juggling) {
   says(0, {"call b add 0"});
   order(todo::pause, 0, id_of_actor("box/b"));
