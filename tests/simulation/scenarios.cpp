@@ -254,13 +254,24 @@ void two_changes(const std::filesystem::path& scratch, const trace_sink& trace) 
     for (std::size_t i = 1; i < 4; ++i)
       if (!s.leads(0) || !on.software(0).leads_surely() || s.last(i) != s.last(0) || s.of(i).committed != s.of(0).committed)
         return false;
-    return true;
+    return s.of(0).applied == s.last(0);
   });
-  const auto common = s.last(0);
-  s.star(0, {});
+  // The order must be committed before n0 makes the change, so only the change itself is lost.
+  bool has_sent_change = false;
+  on.tamper = [&](std::size_t, wire_frame& frame) {
+    const auto decoded = peer::decode_frame(frame);
+    const auto* said = std::get_if<peer::consensus>(&decoded->body);
+    const auto* append = said ? std::get_if<raft::append_entries>(&said->message) : nullptr;
+    const bool is_change = append && std::ranges::count(append->entries, raft::entry_type::change, &raft::entry::type) > 0;
+    has_sent_change = has_sent_change || is_change;
+    return !is_change;
+  };
   on.tell(0, {kind::remove, "n1", false});
-  s.until("n0 has appended it", [&] { return s.last(0) > common; });
+  s.until("n0 alone has appended it", [&] {
+    return has_sent_change && s.last(0) > s.last(1) && s.last(1) == s.last(2) && s.last(2) == s.last(3);
+  });
   on.crash_node(0);
+  on.tamper = nullptr;
 
   s.star(3, {1, 2});
   s.until("n3 leads", [&] { return s.leads(3); });
