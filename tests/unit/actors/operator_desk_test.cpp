@@ -138,7 +138,7 @@ BOOST_AUTO_TEST_CASE(an_answer_that_is_lost_ends_in_an_unknown_outcome) {
 }
 
 BOOST_AUTO_TEST_CASE(the_loss_of_a_zone_is_judged_by_voters) {
-  const auto member = [](const char* node, const char* role) { return admin::cluster::member{.node = node, .role = role, .linked = true}; };
+  const auto member = [](const char* node, const char* role) { return admin::cluster::member{.node = node, .role = role, .linked = true, .alive = true}; };
   const auto zones_of = [](const std::vector<admin::cluster::member>& members, const std::map<std::string, std::string>& zones) {
     return signet::zones_of({.members = members}, zones);
   };
