@@ -4,11 +4,13 @@ import random
 from ..approvals import Approvals
 from ..environment import Environment
 from ..gateway import Gateway
+from ..named_clients import NamedClients
 
 
 def prepare(env: Environment) -> None:
     env.state["gateway"] = Gateway(env)
     env.state["approvals"] = Approvals(env, env.state["gateway"].web)
+    env.state["named_clients"] = NamedClients(env, env.state["gateway"].web)
 
 
 def step(env: Environment, rng: random.Random) -> bool:
@@ -33,6 +35,7 @@ def resume(env: Environment) -> None:
         env.state["approvals"].start()
     else:
         env.state["approvals"].decide_and_start_next()
+    env.state["named_clients"].check()
 
 
 def check(env: Environment) -> None:
