@@ -15,9 +15,10 @@ bool is_new_log(const read_txn& txn, log_index last) {
       return false;
     if (static_cast<raft::entry_type>(record->type) != raft::entry_type::command)
       continue;
-    const auto kind = entry_kind_number(record->payload);
-    if (kind != static_cast<std::uint16_t>(entry_kind::founded) &&
-        kind != static_cast<std::uint16_t>(entry_kind::level_raised))
+    const auto is_its_kind = [number = entry_kind_number(record->payload)](entry_kind kind) {
+      return number == static_cast<std::uint16_t>(kind);
+    };
+    if (!is_its_kind(entry_kind::founded) && !is_its_kind(entry_kind::level_raised))
       return false;
   }
   return true;
