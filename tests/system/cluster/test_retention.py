@@ -18,7 +18,7 @@ from node import Node, javascript  # noqa: E402
 from talking import Talking  # noqa: E402
 from visitors import batch, count_stored  # noqa: E402
 
-MARK = "mark-7f3a91"
+MARK, KEPT = "mark-7f3a91", "kept-52c0e8"
 PROFILE = """
 const me = await Signet.open({ url: given[0], store: memoryStore(), profile: given[1] })
 await me.addDevice()
@@ -51,7 +51,7 @@ class ThreeNodes(Talking):
         for each in self.cluster.members:  # whichever seals, its key is known
             self.signet("id", "publish", "alice", "--node", each.url)
         with_profile = javascript(PROFILE, self.node.url, MARK)
-        self.send("bob", "alice", "stays", "--privacy", "off")
+        self.send("bob", "alice", KEPT, "--privacy", "off")
         for _ in range(10):
             sent = self.send("him", "alice", MARK, "--count", 50, "--privacy", "off")
             self.send("alice", "him", MARK, "--count", 50, "--privacy", "off")
@@ -77,13 +77,13 @@ class ThreeNodes(Talking):
         print(f"0 marks on three nodes, of which one was away, after {time.monotonic() - begun:.1f} s", file=sys.stderr)
 
         self.order("backup", "after")
-        self.assertEqual([(here / "after").read_bytes().count(each.encode()) for each in (MARK, "stays")], [0, 1])
+        self.assertEqual([(here / "after").read_bytes().count(each.encode()) for each in (MARK, KEPT)], [0, 1])
         self.signet("restore", "after", "--data", "restored", "--name", "a", "--new-keys")
         self.assertIn("verify OK", self.signet("verify", "restored", "--checkpoint", "head").stdout)
         self.signet("seal", "verify", "seal")
         self.assertEqual(self.talk("seal", sent["index"], "--as", "alice")[-1], seal)
         self.send("bob", "alice", "goes on")
-        self.assertEqual(self.inbox("alice"), ["stays", *["gone"] * 500, "goes on"])
+        self.assertEqual(self.inbox("alice"), [KEPT, *["gone"] * 500, "goes on"])
         self.send("bob", "diary", "two")
         wait_for("the bot remembers the others", lambda: "two after one" in self.inbox("bob"))
         self.assertRaisesRegex(RuntimeError, "banned", self.send, "him", "alice", "back")
@@ -131,7 +131,7 @@ class ThreeNodes(Talking):
         wait_for(
             "all is gone", lambda: not any(count_marks(each.data, MARK.encode()) for each in self.cluster.members), 120
         )
-        wait_for("the events are gone", lambda: self.node.status()["rows"]["security_events"] == 0)
+        self.assertEqual(self.node.status()["rows"]["security_events"], 1)  # the cluster's admission policy is kept
 
 
 class OneNode(Talking):

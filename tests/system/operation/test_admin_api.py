@@ -71,7 +71,7 @@ class OtherReleases(unittest.TestCase):
     def test_text_output_tolerates_missing_and_changed_fields(self) -> None:
         shown = self.run_against({"node": "a", "replica": {"role": "leader", "term": "7"}, "bots": {}}, "status")
         self.assertIn("role leader  term 0", shown)
-        members = [{"node": "a", "role": "voter", "linked": True}]
+        members = [{"node": "a", "role": "voter", "linked": True, "alive": True}]
         shown = self.run_against({"leader": "a", "members": members}, "cluster", "status")
         self.assertIn("a  id 0  voter  linked", shown)
         self.assertNotIn("does not answer", shown)
