@@ -159,6 +159,14 @@ class Access(MqttTest, Visited):
             refused = self.node.signet(*config, "--allow-client", wrong, "--data", self.node.data, check=False)
             self.assertNotEqual(refused.returncode, 0, wrong)
 
+    def test_a_permalink_in_the_manifest_admits_only_that_identity(self):
+        self.gateway.add_person("dave")
+        source = (HERE / "guarded_bot.py").read_text().replace('"guarded"', '"direct"')
+        (program := self.node.directory / "direct.py").write_text(source.replace('"desk"', f'"{self.bob}"'))
+        self.assertEqual(self.order("bot", "deploy", program)[0]["unbound_clients"], [])
+        query = ("query", "direct", "status", "--actor", "case/1", "--node", self.node.url, "--as")
+        self.assertEqual([self.node.signet(*query, who, check=False).returncode for who in ("bob", "dave")], [0, 1])
+
     def test_a_rollback_does_not_reopen_what_the_current_release_restricts(self):
         def run(*words, check=True):
             return self.node.signet("bot", *words, "--data", self.node.data, check=check)
