@@ -5,13 +5,13 @@ function(signet_system_test name seconds)
   math(EXPR seconds "${seconds} * ${timeout_factor}")
   signet_add_test(NAME system_${name} COMMAND ${test_COMMAND})
   set_tests_properties(system_${name} PROPERTIES LABELS system TIMEOUT ${seconds}
-    ENVIRONMENT "SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
+    ENVIRONMENT "SIGNET_BINARY=$<TARGET_FILE:signet>")
 endfunction()
 
 # system/ROOM/test_NAME.py becomes the test system_NAME.
 function(signet_python_test room name seconds)
   signet_system_test(${name} ${seconds}
-    COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/${room}/test_${name}.py")
+    COMMAND "${SIGNET_TEST_PYTHON}" -m tests.system.${room}.test_${name})
 endfunction()
 
 # kill -9 under load; tests/system/kill/run --cycles 100 is the long form.

@@ -14,7 +14,7 @@ if(NOT SIGNET_TEST_PYTHON)
   message(FATAL_ERROR "The envelope vectors are judged by Python. Next: apt-get install python3 python3-nacl capnproto")
 endif()
 signet_add_test(NAME envelope_vectors_hold_for_an_independent_implementation
-  COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/verify_envelope.py"
+  COMMAND "${SIGNET_TEST_PYTHON}" -m tests.vectors.verify_envelope
           --capnp "${CAPNP_COMPILER}" --schemas "${PROJECT_SOURCE_DIR}/messages/schema"
           "${CMAKE_CURRENT_SOURCE_DIR}/envelope")
 signet_add_test(NAME layouts_are_those_of_the_schemas COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/layouts.py" "${CAPNP_COMPILER}")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Judges the envelope vectors with an implementation of docs/protocol.md that shares no code with ours.
 
-    verify_envelope.py [--capnp TOOL] [--schemas DIR] tests/vectors/envelope
+    python3 -m tests.vectors.verify_envelope [--capnp TOOL] [--schemas DIR] tests/vectors/envelope
 
 Hashes: Python's hashlib. Signatures: PyNaCl. Cap'n Proto: the capnp tool, which reads the schemas. Everything that the
 files state is computed anew from the rules, and every refused example must be refused, with the error that is stated.
@@ -21,8 +21,7 @@ import sys
 import nacl.bindings
 import nacl.exceptions
 
-sys.dont_write_bytecode = True
-import client_rules
+from tests.vectors import client_rules
 
 ORDER = 2**252 + 27742317777372353535851937790883648493
 

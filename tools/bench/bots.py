@@ -7,12 +7,11 @@ import subprocess
 import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/system/bots"), str(ROOT / "tests/system/support"), str(ROOT / "tests/system/client")]
-from cluster_bots import BOTS, bot, deploy, wait_for_work  # noqa: E402  (needs the paths above)
-from cluster import Cluster, wait_for  # noqa: E402
-from signet_client import envelope, mqtt  # noqa: E402
-from signet_client.client import RECEIPTS, ROLES, Client  # noqa: E402
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
+from tests.system.bots.cluster_bots import BOTS, bot, deploy, wait_for_work
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import RECEIPTS, ROLES, Client
+from tests.system.support.cluster import Cluster, wait_for
 
 BUILD, PART = pathlib.Path(os.environ["BUILD"]), int(os.environ["PART"])
 USERS, MESSAGES, TIMERS_EACH = 1000 // PART, 100, 250

@@ -14,7 +14,7 @@ import shutil
 import socket
 import time
 
-from processes import Server, free_ports
+from tests.system.support.processes import Server, free_ports
 
 STREAM = "compare"
 CONF = """server_name: {name}

@@ -12,11 +12,11 @@ import subprocess
 import sys
 import time
 
-import clients
-import faults
-import sandbox
-from log_recorder import LogRecorder
-from chaos_cluster import Cluster
+from tools.chaos import clients
+from tools.chaos import faults
+from tools.chaos import sandbox
+from tools.chaos.chaos_cluster import Cluster
+from tools.chaos.log_recorder import LogRecorder
 
 HERE = pathlib.Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]

@@ -2,19 +2,16 @@
 configuration file of its own, and a history records what happens to it."""
 import json
 import os
-import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import time
 
-import sandbox
-from links import Links
+from tools.chaos import sandbox
+from tools.chaos.links import Links
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/system/support"))
-import cluster as harness
-from commands import Workspace, binary  # noqa: F401  (the chaos scripts import binary from here)
+from tests.system.support import cluster as harness
+from tests.system.support.commands import Workspace, binary  # noqa: F401  (the chaos scripts import binary from here)
 
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 NAMES = "abcdefghijklmnopqrstuvwxyz"

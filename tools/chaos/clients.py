@@ -8,13 +8,12 @@ import subprocess
 import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "tests/system/client"), str(HERE.parents[1] / "tests/system/support")]
-import load
-from processes import wait_for
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import RECEIPTS, SESSION, Client, LoginRefused
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import RECEIPTS, SESSION, Client, LoginRefused
+from tests.system.support.processes import wait_for
+from tools.chaos import load
 
+HERE = pathlib.Path(__file__).resolve().parent
 LOST = (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError, envelope.Refused, capnp.Malformed)
 
 
@@ -81,7 +80,7 @@ class Load:
                 self.tails[name] = Tail(folder / f"{name}.history.jsonl")
                 log = open(folder / f"{name}.log", "wb")
                 self.processes.append((role, name, subprocess.Popen(
-                    [sys.executable, HERE / "load.py", path], stdout=log, stderr=log, stdin=subprocess.DEVNULL)))
+                    [sys.executable, "-m", "tools.chaos.load", path], cwd=HERE.parents[1], stdout=log, stderr=log, stdin=subprocess.DEVNULL)))
 
     def look(self):
         for tail in self.tails.values():

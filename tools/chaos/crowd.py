@@ -7,8 +7,8 @@ import sys
 import threading
 import time
 
-import load
-from load import mqtt, envelope, capnp, INBOX, RECEIPTS, SESSION, IDENTITY, LoginRefused
+from tools.chaos import load
+from tools.chaos.load import mqtt, envelope, capnp, INBOX, RECEIPTS, SESSION, IDENTITY, LoginRefused
 
 
 class Member(load.Author):

@@ -5,7 +5,7 @@ import pathlib
 import subprocess
 import sys
 
-import sandbox
+from tools.chaos import sandbox
 
 HERE = pathlib.Path(__file__).resolve().parent
 

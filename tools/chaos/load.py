@@ -17,9 +17,8 @@ import signal
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/system/client"))
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import INBOX, OUTBOX, RECEIPTS, SESSION, IDENTITY, Client, LoginRefused
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import INBOX, OUTBOX, RECEIPTS, SESSION, IDENTITY, Client, LoginRefused
 
 WINDOW = 6
 

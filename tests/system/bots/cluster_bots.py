@@ -3,12 +3,10 @@ import json
 import os
 import pathlib
 import signal
-import sys
+
+from tests.system.support.cluster import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support")]
-from cluster import wait_for
-
 BOTS = pathlib.Path(os.environ.get("SIGNET_BOTS", "."))
 
 

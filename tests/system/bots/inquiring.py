@@ -1,12 +1,11 @@
 """The steps that tests take with the bot in inquirer.py."""
 import json
 import pathlib
-import sys
 import time
 
+from tests.system.support.operating import Operating
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "support"))
-from operating import Operating  # noqa: E402
 
 
 def in_an_hour() -> int:

@@ -2,9 +2,9 @@
 import os
 import pathlib
 
-from cluster_bots import HERE
-from talking import Talking
-from visitors import batch
+from tests.system.bots.cluster_bots import HERE
+from tests.system.support.talking import Talking
+from tests.system.support.visitors import batch
 
 PROGRAMS = {
     "juggler": pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/juggler"),

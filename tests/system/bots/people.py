@@ -2,16 +2,12 @@
 They know the right answer to each message: nothing lost, nothing done twice, nothing out of order shows in the sums."""
 import datetime
 import json
-import pathlib
 import random
-import sys
 import threading
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import ROLES, Client, LoginRefused
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import ROLES, Client, LoginRefused
 
 LOST = (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError, envelope.Refused, capnp.Malformed)
 AHEAD_MAX = 200  # wishes without an answer: on a busy machine people write faster than calls are answered

@@ -2,16 +2,14 @@
 import os
 import pathlib
 import shutil
-import sys
 import unittest
 from typing import Any
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from commands import binary  # noqa: E402
-from juggling import Juggling  # noqa: E402
-from node import Node  # noqa: E402
+from tests.system.bots.juggling import Juggling
+from tests.system.support.cluster import wait_for
+from tests.system.support.commands import binary
+from tests.system.support.node import Node
 
 LANGUAGES = pathlib.Path(__file__).resolve().parent / "languages"
 SANDBOX = LANGUAGES.parent / "sandbox"

@@ -1,13 +1,10 @@
 """Keyed actors on real nodes, in C++ and Python, and what operators see of them."""
-import pathlib
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from juggling import COULD_NOT, PROGRAMS, Juggling  # noqa: E402
-from node import Node, binary  # noqa: E402
+from tests.system.bots.juggling import COULD_NOT, PROGRAMS, Juggling
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import Node, binary
 
 DEADLOCK = '{"sentence":"This call would deadlock: box/b calls box/a calls box/b"}'
 

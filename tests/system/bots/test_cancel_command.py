@@ -2,9 +2,9 @@
 import json
 import unittest
 
-from inquiring import Inquiring, in_an_hour, sleep, tell
+from tests.system.bots.inquiring import Inquiring, in_an_hour, sleep, tell
 
-from cluster import wait_for
+from tests.system.support.cluster import wait_for
 
 CANCELLED = "The invocation was cancelled."
 

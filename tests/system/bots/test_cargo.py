@@ -1,13 +1,10 @@
 """Bots read and write files and objects, in C++ and Python."""
-import pathlib
 import random
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster  # noqa: E402
-from juggling import Juggling  # noqa: E402
-from node import Node  # noqa: E402
+from tests.system.bots.juggling import Juggling
+from tests.system.support.cluster import Cluster
+from tests.system.support.node import Node
 
 
 class Cargo(Juggling):

@@ -4,10 +4,10 @@ import socketserver
 import threading
 import unittest
 
-from cluster_bots import kill_processes
+from tests.system.bots.cluster_bots import kill_processes
 
-from cluster import wait_for
-from operating import Operating
+from tests.system.support.cluster import wait_for
+from tests.system.support.operating import Operating
 
 AGENTS, STEPS, HELD_STEP = 6, 8, 5
 AGENT = """

@@ -1,14 +1,11 @@
 """Bots on a cluster of three: deployed, upgraded and rolled back while people talk with them, looked into, paused, replayed."""
 import os
-import pathlib
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cluster_bots import BOTS, bot, deploy, kill_processes, wait_for_work
-from people import Counting
-from cluster import Cluster, wait_for
+from tests.system.bots.cluster_bots import BOTS, bot, deploy, kill_processes, wait_for_work
+from tests.system.bots.people import Counting
+from tests.system.support.cluster import Cluster, wait_for
 
 
 class Deploy(unittest.TestCase):

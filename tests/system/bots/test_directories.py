@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import unittest
 
-from sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, binary, wait_for
+from tests.system.bots.sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, binary, wait_for
 
 EVALUATOR = (LANGUAGES / "evaluator.py").read_text()
 LIST_FILES = "import pathlib; answer = ' '.join(sorted(map(str, pathlib.Path().rglob('*'))))"

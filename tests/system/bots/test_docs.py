@@ -11,8 +11,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from bot_process import BotProcess, Dialogue, request
+from tests.system.bots.bot_process import BotProcess, Dialogue, request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DOCS = ROOT / "docs"

@@ -4,15 +4,12 @@ import json
 import os
 import pathlib
 import signal
-import sys
 import threading
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import signet_bot
-from bot_process import LINK, BotProcess, Dialogue, request
+from tests.system.bots.bot_process import LINK, BotProcess, Dialogue, request
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 

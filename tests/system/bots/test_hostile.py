@@ -1,16 +1,13 @@
 """Bots that throw, hang, leak, crash, flood, print and fork: each costs itself its process and its user a dead letter, and
 nobody else anything. What was set aside is handled after a better version is deployed."""
 import os
-import pathlib
 import sys
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "client")]
-from cluster_bots import bot, deploy
-from cluster import Cluster, wait_for
-from signet_client.client import ROLES, Client
-from signet_client.envelope import STORED, Batch, Identity
+from tests.system.bots.cluster_bots import bot, deploy
+from tests.system.client.signet_client.client import ROLES, Client
+from tests.system.client.signet_client.envelope import STORED, Batch, Identity
+from tests.system.support.cluster import Cluster, wait_for
 
 
 class Person:

@@ -1,13 +1,11 @@
 """Invocations on a real node, where the test environments have no counterpart: the log, restores, pinned releases, and removal."""
 import json
-import pathlib
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from operating import Operating  # noqa: E402
-from scale import scaled  # noqa: E402
+from tests.system.support.cluster import wait_for
+from tests.system.support.operating import Operating
+from tests.system.support.scale import scaled
 
 LOOP = """
 @bot.on("text")

@@ -4,7 +4,7 @@ import subprocess
 import unittest
 from typing import Any
 
-from sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
+from tests.system.bots.sandboxed import LANGUAGES, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
 
 
 def needs(program: str) -> Any:

@@ -11,11 +11,10 @@ import tempfile
 import threading
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "support"))
-from node import Node  # noqa: E402
-from visitors import ROLES, Client, codes, envelope  # noqa: E402
+from tests.system.support.node import Node
+from tests.system.support.visitors import ROLES, Client, codes, envelope
 
+HERE = pathlib.Path(__file__).resolve().parent
 GUIDE = HERE.parents[2] / "docs/bots/typescript.md"
 SDK_PACKAGES = HERE.parents[2] / "bots/typescript/node_modules"
 

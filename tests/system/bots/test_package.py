@@ -3,13 +3,12 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
+from tests.system.bots.bot_process import LINK, BotProcess
+
 here = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(here))
-from bot_process import LINK, BotProcess
 
 
 def run(*command, **more):

@@ -12,10 +12,10 @@ import threading
 import time
 import unittest
 
-from cluster_bots import HERE, kill_processes
+from tests.system.bots.cluster_bots import HERE, kill_processes
 
-from cluster import wait_for
-from operating import Operating
+from tests.system.support.cluster import wait_for
+from tests.system.support.operating import Operating
 
 EXAMPLES = HERE.parents[2] / "bots/python/examples"
 STEP_S, ACTORS = (0, 1_200) if os.environ.get("SIGNET_SMALL_SCALE") else (3, 10_000)

@@ -1,15 +1,12 @@
 """Turns on three real nodes: they are spread, and they move when a node is paused, killed, stopped or unsuitable."""
 import os
-import pathlib
 import signal
-import sys
 import unittest
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Member, wait_for  # noqa: E402
-from operating import Operating  # noqa: E402
-from processes import poll  # noqa: E402
+from tests.system.support.cluster import Member, wait_for
+from tests.system.support.operating import Operating
+from tests.system.support.processes import poll
 
 CELLS = 24
 SECRET = "a secret that no log may show"

@@ -6,11 +6,9 @@ import resource
 import signal
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from bot_process import BotProcess, request
+from tests.system.bots.bot_process import BotProcess, request
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 ECHO, ROWDY = str(BOTS / "bot_echo"), os.environ["SIGNET_ROWDY_BOT"]

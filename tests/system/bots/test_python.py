@@ -1,14 +1,12 @@
 """signet_bot keeps the same contract as the SDK for C++."""
 import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import signet_bot
-from bot_process import LINK, BotProcess, request
+from tests.system.bots import SDK
+from tests.system.bots.bot_process import LINK, BotProcess, request
 
 bot = signet_bot.Bot("many_things")
 calls = []
@@ -91,7 +89,7 @@ class Python(unittest.TestCase):
 
     def test_what_a_handler_prints_joins_the_log(self):
         program = "import signet_bot\nbot = signet_bot.Bot('loud')\nbot.on('text')(lambda c: print(c.text))\nbot.run()"
-        with BotProcess(sys.executable, "-c", program, env={**os.environ, "PYTHONPATH": sys.path[1]}) as loud:
+        with BotProcess(sys.executable, "-c", program, env={**os.environ, "PYTHONPATH": str(SDK)}) as loud:
             self.assertEqual(loud.ask(1, "printed"), {"id": 1})
             self.assertEqual(loud.end(), 0)
             self.assertEqual(loud.log, "printed\n")

@@ -6,7 +6,7 @@ import pathlib
 import runpy
 import unittest
 
-from test_python_workflows import start
+from tests.system.bots.test_python_workflows import start
 
 import signet_bot
 from signet_bot.protocol import CALLBACK_TIMER

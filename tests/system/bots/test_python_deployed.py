@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-from sandboxed import Node, Sandboxed, wait_for
+from tests.system.bots.sandboxed import Node, Sandboxed, wait_for
 
 PROGRAM = """
 print("importing...", end="", flush=True)

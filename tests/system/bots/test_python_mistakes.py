@@ -2,12 +2,9 @@
 import contextlib
 import datetime
 import gc
-import pathlib
-import sys
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
 import signet_bot
 from signet_bot.effect_results import BYTES_PREFIX, JSON_PREFIX
 from signet_testing import World

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import unittest
 
-from bot_process import BotProcess, request
+from tests.system.bots.bot_process import BotProcess, request
 
 SDK = pathlib.Path(__file__).resolve().parents[3] / "bots/python"
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(SDK)}

@@ -5,7 +5,7 @@ import functools
 import sys
 import unittest
 
-from test_python_workflows import start
+from tests.system.bots.test_python_workflows import start
 
 import signet_bot
 

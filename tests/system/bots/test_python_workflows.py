@@ -10,13 +10,13 @@ import unittest
 import warnings
 import zoneinfo
 
-SOURCE = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "bots/python"))
 import saga
 import signet_bot
-from bot_process import request
+from tests.system.bots.bot_process import request
 from signet_bot.schedules import next_run
 from signet_testing import World
+
+SOURCE = pathlib.Path(__file__).resolve().parents[3]
 
 
 def make_bot(handler):

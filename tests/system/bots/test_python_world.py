@@ -1,14 +1,11 @@
 """signet_testing, and the actors of signet_bot in it."""
-import pathlib
-import sys
 import time
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "bots/python"))
-import signet_bot  # noqa: E402
-from juggler import bot  # noqa: E402
-from signet_testing import World  # noqa: E402
+import signet_bot
+from tests.system.bots.juggler import bot
+from signet_testing import World
 
 
 class PythonWorld(unittest.TestCase):

@@ -3,11 +3,11 @@ import json
 import shutil
 import unittest
 
-from inquiring import Inquiring, sleep, tell
+from tests.system.bots.inquiring import Inquiring, sleep, tell
 
-from cluster import wait_for
-from signet_client.client import QUERY, ROLES, Client
-from visitors import batch
+from tests.system.client.signet_client.client import QUERY, ROLES, Client
+from tests.system.support.cluster import wait_for
+from tests.system.support.visitors import batch
 
 
 class QueryTest(Inquiring):

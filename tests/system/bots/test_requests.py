@@ -4,16 +4,14 @@ import os
 import pathlib
 import socket
 import ssl
-import sys
 import tempfile
 import threading
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from juggling import PROGRAMS, Juggling  # noqa: E402
-from node import Node, make_certificate  # noqa: E402
+from tests.system.bots.juggling import PROGRAMS, Juggling
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node, make_certificate
 
 SECRET = "correct-horse-battery"
 CRAWLER = """

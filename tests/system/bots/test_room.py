@@ -1,16 +1,13 @@
 """bots/room on three nodes: one message to many, read by each of our clients, with the signature of who said it."""
 import base64
 import json
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster  # noqa: E402
-from cluster_bots import BOTS  # noqa: E402
-from node import javascript  # noqa: E402
-from talking import Talking  # noqa: E402
-from visitors import envelope  # noqa: E402
+from tests.system.bots.cluster_bots import BOTS
+from tests.system.support.cluster import Cluster
+from tests.system.support.node import javascript
+from tests.system.support.talking import Talking
+from tests.system.support.visitors import envelope
 
 APP = """
 const store = memoryStore()

@@ -1,15 +1,12 @@
 """Expiry, unsend, erasure and retention reach the history of a room and what it has forwarded."""
 import base64
 import json
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from cluster_bots import BOTS
-from forensics import count_marks
-from operating import Operating
+from tests.system.bots.cluster_bots import BOTS
+from tests.system.support.cluster import wait_for
+from tests.system.support.forensics import count_marks
+from tests.system.support.operating import Operating
 
 
 class Posts(Operating):

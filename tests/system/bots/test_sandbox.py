@@ -5,14 +5,12 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cluster_bots import BOTS
-from cluster import free_ports, wait_for
-from system_calls import allowed_by_unit, only, without
+from tests.system.bots.cluster_bots import BOTS
+from tests.system.bots.system_calls import allowed_by_unit, only, without
+from tests.system.support.cluster import free_ports, wait_for
 
 SIGNET, PROBER = os.environ["SIGNET_BINARY"], os.environ["SIGNET_PROBER"]
 UNIT = pathlib.Path(__file__).resolve().parents[3] / "tools/systemd/signet@.service"

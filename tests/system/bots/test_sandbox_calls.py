@@ -3,14 +3,11 @@ import fcntl
 import json
 import shutil
 import socket
-import sys
 import unittest
 
-from sandboxed import SANDBOX, Sandboxed, UnprivilegedNode
-from system_calls import members
-
-sys.path.insert(0, str(SANDBOX))
-from raw_calls import number_of  # noqa: E402
+from raw_calls import number_of
+from tests.system.bots.sandboxed import Sandboxed, UnprivilegedNode
+from tests.system.bots.system_calls import members
 
 REFUSED_WITH_EPERM = """
     ptrace process_vm_readv process_vm_writev kcmp mount umount2 pivot_root chroot unshare setns bpf perf_event_open

@@ -3,15 +3,12 @@ import errno
 import os
 import pathlib
 import shutil
-import sys
 import tempfile
 import unittest
 
-from sandboxed import SANDBOX, Sandboxed, UnprivilegedNode
-
-sys.path.insert(0, str(SANDBOX))
-import file_changes  # noqa: E402
-from raw_calls import call  # noqa: E402
+import file_changes
+from raw_calls import call
+from tests.system.bots.sandboxed import Sandboxed, UnprivilegedNode
 
 LANDLOCK_VERSION = call("landlock_create_ruleset", 0, 0, 1)
 # The other versions add no right and no scope.

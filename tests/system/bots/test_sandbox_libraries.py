@@ -8,9 +8,9 @@ import subprocess
 import tempfile
 import unittest
 
-from sandboxed import NOBODY, SANDBOX, Sandboxed, UnprivilegedNode
+from tests.system.bots.sandboxed import NOBODY, SANDBOX, Sandboxed, UnprivilegedNode
 
-from processes import Server, free_ports, wait_for
+from tests.system.support.processes import Server, free_ports, wait_for
 
 PYTHON_BOT = """
 import json, numpy, psycopg2, signet_bot

@@ -7,7 +7,7 @@ import shutil
 import unittest
 from unittest import mock
 
-from sandboxed import SANDBOX, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
+from tests.system.bots.sandboxed import SANDBOX, Node, Sandboxed, UnprivilegedNode, needs_memory_limit
 
 TYPESCRIPT = pathlib.Path(__file__).resolve().parents[3] / "bots/typescript"
 OPEN_FILES = min(4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1])

@@ -2,17 +2,14 @@
 import json
 import os
 import pathlib
-import sys
 import time
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path[:0] = [str(ROOT / "tests/system/support"), str(ROOT / "tests/vectors")]
-from cluster import wait_for
-from node import Node
-from signet_client import envelope
-from signet_client.client import Client
-from verify_envelope import Refused, open_seal
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
+from tests.vectors.verify_envelope import Refused, open_seal
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 

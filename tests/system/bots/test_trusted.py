@@ -4,13 +4,10 @@ import json
 import os
 import pathlib
 import shutil
-import sys
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support")]
-from cluster import wait_for
-from node import Node
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
 
 COUNTER = pathlib.Path(os.environ["SIGNET_BOTS"]) / "counter/bot_counter.so"
 

@@ -1,22 +1,19 @@
 """A test with a bucket of its own: on the fake server, or on the real one whose port is in S3_TEST_PORT."""
 import json
 import os
-import pathlib
 import shutil
 import subprocess
-import sys
 import time
 from typing import Any
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import AdminConnection
-from commands import temporary_directory
-from fake_s3 import FakeS3
-from node import Node
-from operating import Operating
-from processes import wait_for
-from s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.bucket.fake_s3 import FakeS3
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.support.cluster import AdminConnection
+from tests.system.support.commands import temporary_directory
+from tests.system.support.node import Node
+from tests.system.support.operating import Operating
+from tests.system.support.processes import wait_for
 
 Finished = subprocess.CompletedProcess[str]
 MARKER = "plaintext-marker"

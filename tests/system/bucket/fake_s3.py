@@ -13,7 +13,7 @@ from collections.abc import Callable
 from xml.etree import ElementTree
 from xml.sax.saxutils import escape
 
-from s3_protocol import KEY_ID, SECRET, authorization
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET, authorization
 
 PAGE_KEYS, PART_BYTES_MIN = 1000, 5 << 20
 

@@ -1,14 +1,11 @@
 """A test whose cluster keeps its files in a bucket."""
-import pathlib
-import sys
 from typing import Any
 
-from bucket_case import BucketCase, wait_for
+from tests.system.bucket.bucket_case import BucketCase, wait_for
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "files"))
-from cluster import Cluster
-from filing import Filing, on_disk
-from signet_client.client import DESKS, ROLES
+from tests.system.client.signet_client.client import DESKS, ROLES
+from tests.system.files.filing import Filing, on_disk
+from tests.system.support.cluster import Cluster
 
 
 class FileBucketCase(BucketCase, Filing):

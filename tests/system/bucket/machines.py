@@ -4,11 +4,11 @@ import shutil
 import subprocess
 import types
 
-from bucket_case import BucketCase
-from cluster import Member
-from commands import Workspace, binary
-from node import make_certificate
-from processes import free_ports
+from tests.system.bucket.bucket_case import BucketCase
+from tests.system.support.cluster import Member
+from tests.system.support.commands import Workspace, binary
+from tests.system.support.node import make_certificate
+from tests.system.support.processes import free_ports
 
 
 class Machine(Member):

@@ -3,7 +3,7 @@ import dataclasses
 import re
 import time
 
-from fake_s3 import Answer, FakeBucket, Request, document, error
+from tests.system.bucket.fake_s3 import Answer, FakeBucket, Request, document, error
 
 
 class AmazonWithObjectLock(FakeBucket):

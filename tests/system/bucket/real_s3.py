@@ -8,10 +8,9 @@ import subprocess
 import sys
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from commands import temporary_directory
-from processes import Server, free_ports, wait_for
-from s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.support.commands import temporary_directory
+from tests.system.support.processes import Server, free_ports, wait_for
 
 
 def enter_private_network() -> None:

@@ -4,8 +4,8 @@ import os
 import shutil
 import unittest
 
-from bucket_case import MARKER, BucketCase, wait_for
-from s3_protocol import KEY_ID, SECRET
+from tests.system.bucket.bucket_case import MARKER, BucketCase, wait_for
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET
 
 
 class Disaster(BucketCase):

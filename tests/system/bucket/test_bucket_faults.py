@@ -11,11 +11,11 @@ import unittest
 from collections.abc import Callable
 from unittest import mock
 
-from bucket_case import BucketCase
-from commands import binary
-from fake_s3 import Answer, FakeS3, Request, document, error
-from node import make_certificate
-from s3_protocol import KEY_ID, SECRET
+from tests.system.bucket.bucket_case import BucketCase
+from tests.system.bucket.fake_s3 import Answer, FakeS3, Request, document, error
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET
+from tests.system.support.commands import binary
+from tests.system.support.node import make_certificate
 
 ABANDONED_RUN = "00000001-20200101T000000Z-0123456789abcdef"
 

@@ -4,8 +4,8 @@ import shutil
 import unittest
 from typing import Any
 
-from fake_s3 import error
-from file_bucket_case import FileBucketCase, wait_for
+from tests.system.bucket.fake_s3 import error
+from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
 
 
 class ClusterSecret(FileBucketCase):

@@ -1,20 +1,17 @@
 """Scheduled backups, and the recovery of a cluster and a gateway from the location of their backups and their secrets alone."""
 import base64
 import os
-import pathlib
 import re
 import shutil
-import sys
 import time
 import unittest
 import urllib.request
 
-from machines import MachinesCase
-from processes import wait_for
-from talking import lines
+from tests.system.bucket.machines import MachinesCase
+from tests.system.support.processes import wait_for
+from tests.system.support.talking import lines
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
-from gateway_fixture import Gateway
+from tests.system.gateway.gateway_fixture import Gateway
 
 
 class Disaster(MachinesCase):

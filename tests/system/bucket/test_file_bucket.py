@@ -3,7 +3,7 @@ import json
 import os
 import unittest
 
-from file_bucket_case import FileBucketCase, on_disk, wait_for
+from tests.system.bucket.file_bucket_case import FileBucketCase, on_disk, wait_for
 
 MARKER = "plaintext-marker"
 

@@ -6,11 +6,11 @@ import threading
 import unittest
 from subprocess import PIPE
 
-from fake_s3 import Answer, Request, document, error
-from file_bucket_case import FileBucketCase, on_disk, wait_for
-from commands import binary
-from operating import whole_files
-from signet_client.client import FILE
+from tests.system.bucket.fake_s3 import Answer, Request, document, error
+from tests.system.bucket.file_bucket_case import FileBucketCase, on_disk, wait_for
+from tests.system.client.signet_client.client import FILE
+from tests.system.support.commands import binary
+from tests.system.support.operating import whole_files
 
 
 def is_of_file(request: Request, method: str) -> bool:

@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from file_bucket_case import FileBucketCase, on_disk, wait_for
+from tests.system.bucket.file_bucket_case import FileBucketCase, on_disk, wait_for
 
 MB = 1_000_000
 

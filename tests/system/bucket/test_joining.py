@@ -7,8 +7,8 @@ import socket
 import threading
 import unittest
 
-from machines import MachinesCase
-from processes import free_ports, wait_for
+from tests.system.bucket.machines import MachinesCase
+from tests.system.support.processes import free_ports, wait_for
 
 PREFIX = "signet-join-1."
 

@@ -5,10 +5,10 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from fake_s3 import Answer, FakeS3
-from file_bucket_case import FileBucketCase, wait_for
-from node import SOURCE
-from talking import lines
+from tests.system.bucket.fake_s3 import Answer, FakeS3
+from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
+from tests.system.support.node import SOURCE
+from tests.system.support.talking import lines
 
 
 class NewestData(FileBucketCase):

@@ -4,10 +4,10 @@ import json
 import os
 import unittest
 
-import providers
-from file_bucket_case import FileBucketCase, wait_for
-from node import SOURCE
-from s3_protocol import KEY_ID, SECRET
+from tests.system.bucket import providers
+from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET
+from tests.system.support.node import SOURCE
 
 
 class Providers(FileBucketCase):

@@ -3,7 +3,7 @@ import os
 import time
 import unittest
 
-from file_bucket_case import FileBucketCase, wait_for
+from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
 
 
 class RecoveryRecord(FileBucketCase):

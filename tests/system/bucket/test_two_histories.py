@@ -1,9 +1,9 @@
 """A restored cluster and the original one both run, and use one location for their backups."""
 import unittest
 
-from file_bucket_case import FileBucketCase, wait_for
-from node import SOURCE
-from talking import lines
+from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
+from tests.system.support.node import SOURCE
+from tests.system.support.talking import lines
 
 
 class TwoHistories(FileBucketCase):

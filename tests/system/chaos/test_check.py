@@ -1,11 +1,8 @@
 """The checker's own tests: one good history passes; each bad one is caught by the rule that names it."""
 import copy
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tools/chaos"))
-import check
+from tools.chaos import check
 
 ALICE, BOB, BOT = "aa" * 32, "bb" * 32, "cc" * 32
 KEY, BOT_KEY, DEVICE = "a1" * 32, "c1" * 32, "b1" * 32

@@ -13,13 +13,13 @@ import threading
 import time
 import unittest
 
+from tools.chaos import campaign
+from tools.chaos import clients
+from tools.chaos import faults
+from tools.chaos import links
+from tools.chaos import sandbox
+
 CHAOS = pathlib.Path(__file__).resolve().parents[3] / "tools/chaos"
-sys.path.insert(0, str(CHAOS))
-import campaign
-import clients
-import faults
-import links
-import sandbox
 
 
 class FakeNode:
@@ -257,7 +257,8 @@ class Histories(unittest.TestCase):
 
 INSIDE = """
 import sys; sys.path.insert(0, sys.argv[1])
-import sandbox, socket, subprocess
+import socket, subprocess
+from tools.chaos import sandbox
 sandbox.enter()
 if not sandbox.has_namespaces():
     print("SKIP"); sys.exit()
@@ -285,7 +286,7 @@ class Sandbox(unittest.TestCase):
         with tempfile.NamedTemporaryFile("w", suffix=".py") as program:
             program.write(INSIDE)
             program.flush()
-            done = subprocess.run([sys.executable, program.name, CHAOS], env=env, capture_output=True,
+            done = subprocess.run([sys.executable, program.name, CHAOS.parents[1]], env=env, capture_output=True,
                                   text=True, timeout=50)
         if "SKIP" in done.stdout:
             self.skipTest("no namespaces here")

@@ -1,10 +1,10 @@
 """Receiving: docs/protocol.md sections 9 and 10: cursors, acknowledgements, positions, references, packet sizes."""
 import unittest
 
-from world import World
-from signet_client import envelope, mqtt
-from signet_client.client import ACK, IDENTITY, INBOX, OUTBOX, RECEIPTS, ROLES, SESSION
-from signet_client.envelope import Batch, Identity
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import ACK, IDENTITY, INBOX, OUTBOX, RECEIPTS, ROLES, SESSION
+from tests.system.client.signet_client.envelope import Batch, Identity
+from tests.system.client.world import World
 
 
 class Deliveries(World):

@@ -1,19 +1,16 @@
 """What stock clients do, crowds behind one address, proxies, and what the terminal says of refusals."""
 import concurrent.futures
-import pathlib
 import re
 import socket
 import struct
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from node import Node  # noqa: E402
-from signet_client import envelope, mqtt  # noqa: E402
-from signet_client.client import INBOX, OUTBOX, Client  # noqa: E402
-from visitors import Visited, batch  # noqa: E402
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import INBOX, OUTBOX, Client
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
+from tests.system.support.visitors import Visited, batch
 
 SCHOOL = b"PROXY TCP4 192.0.2.7 127.0.0.1 40000 1883\r\n"
 

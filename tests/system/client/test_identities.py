@@ -2,10 +2,10 @@
 import threading
 import unittest
 
-from world import World
-from signet_client import capnp, envelope
-from signet_client.client import IDENTITY, LoginRefused
-from signet_client.envelope import Identity, SigningKey
+from tests.system.client.signet_client import capnp, envelope
+from tests.system.client.signet_client.client import IDENTITY, LoginRefused
+from tests.system.client.signet_client.envelope import Identity, SigningKey
+from tests.system.client.world import World
 
 
 class Identities(World):

@@ -6,10 +6,10 @@ import threading
 import time
 import unittest
 
-from world import World
-from signet_client import envelope, mqtt
-from signet_client.client import IDENTITY, OUTBOX, ROLES, Client
-from signet_client.envelope import Batch, Identity
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import IDENTITY, OUTBOX, ROLES, Client
+from tests.system.client.signet_client.envelope import Batch, Identity
+from tests.system.client.world import World
 
 
 def closed_by_the_node(client, timeout):
@@ -67,7 +67,7 @@ class SlowReaders(SlowReading):
 
     @staticmethod
     def lookup(correlation, who):
-        from signet_client import capnp
+        from tests.system.client.signet_client import capnp
         return capnp.encode(envelope.IDENTITY_REQUEST, {"correlation": correlation, "which": "byPermalink",
                                                         "byPermalink": who.permalink})
 

@@ -2,10 +2,10 @@
 import time
 import unittest
 
-from world import World
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import INBOX, ROLES, SESSION, LoginRefused
-from signet_client.envelope import Identity, Refused
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import INBOX, ROLES, SESSION, LoginRefused
+from tests.system.client.signet_client.envelope import Identity, Refused
+from tests.system.client.world import World
 
 
 def whiches(client):

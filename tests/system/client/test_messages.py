@@ -4,10 +4,10 @@ import struct
 import time
 import unittest
 
-from world import World
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import ACK, IDENTITY, INBOX, OUTBOX, RECEIPTS, SESSION
-from signet_client.envelope import Batch, Identity
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import ACK, IDENTITY, INBOX, OUTBOX, RECEIPTS, SESSION
+from tests.system.client.signet_client.envelope import Batch, Identity
+from tests.system.client.world import World
 
 
 def codes(receipt):

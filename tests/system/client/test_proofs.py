@@ -4,10 +4,10 @@ import json
 import subprocess
 import unittest
 
-from world import World
-from signet_client.client import ROLES, SEAL
-from signet_client.envelope import Batch, Refused
-from signet_client.seals import check_consistency, check_seal
+from tests.system.client.signet_client.client import ROLES, SEAL
+from tests.system.client.signet_client.envelope import Batch, Refused
+from tests.system.client.signet_client.seals import check_consistency, check_seal
+from tests.system.client.world import World
 
 
 class Proofs(World):

@@ -10,11 +10,11 @@ import threading
 import time
 import unittest
 
-from world import World
-from node import Node
-from signet_client import mqtt
-from signet_client.client import METRICS, ROLES, STATUS
-from signet_client.envelope import Batch
+from tests.system.client.signet_client import mqtt
+from tests.system.client.signet_client.client import METRICS, ROLES, STATUS
+from tests.system.client.signet_client.envelope import Batch
+from tests.system.client.world import World
+from tests.system.support.node import Node
 
 BOTH = (STATUS, METRICS)
 

@@ -1,12 +1,9 @@
 """What the tests of this directory share: a node for each class, and people who attach to it."""
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import Node
-from signet_client import envelope
-from signet_client.client import ROLES, Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import ROLES, Client
+from tests.system.support.node import Node
 
 
 class World(unittest.TestCase):

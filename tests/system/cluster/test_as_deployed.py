@@ -1,18 +1,14 @@
 """Nodes as they are deployed: under the system call filter of the shipped systemd unit, and one of them behind a NAT."""
 import contextlib
 import os
-import pathlib
 import socket
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bots"))
-from cluster import free_ports, wait_for
-from node import SOURCE
-from operating import Operating, flip, flip_record, whole_files
-from system_calls import allowed_by_unit, only
+from tests.system.bots.system_calls import allowed_by_unit, only
+from tests.system.support.cluster import free_ports, wait_for
+from tests.system.support.node import SOURCE
+from tests.system.support.operating import Operating, flip, flip_record, whole_files
 
 
 def pour(source, sink):

@@ -4,15 +4,13 @@ import fcntl
 import json
 import pathlib
 import signal
-import sys
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from node import Node  # noqa: E402
-from talking import Talking  # noqa: E402
-from visitors import batch, count_stored  # noqa: E402
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import Node
+from tests.system.support.talking import Talking
+from tests.system.support.visitors import batch, count_stored
 
 
 class Folding(Talking):

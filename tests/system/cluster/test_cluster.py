@@ -1,17 +1,13 @@
 """Three nodes in processes of their own: clients on different nodes, the leader killed, stopped and frozen."""
 import os
-import pathlib
 import signal
-import sys
 import time
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
-from cluster import Cluster, wait_for
-from signet_client import envelope, mqtt
-from signet_client.client import ROLES, Client
-from signet_client.envelope import Batch
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import ROLES, Client
+from tests.system.client.signet_client.envelope import Batch
+from tests.system.support.cluster import Cluster, wait_for
 
 
 def attach(identity, member, timeout=30):

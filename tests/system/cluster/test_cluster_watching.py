@@ -5,9 +5,9 @@ import sys
 import time
 import unittest
 
-from test_sessions import Sessions
-from signet_client import mqtt
-from signet_client.client import METRICS, STATUS
+from tests.system.client.signet_client import mqtt
+from tests.system.client.signet_client.client import METRICS, STATUS
+from tests.system.cluster.test_sessions import Sessions
 
 BOTH = (STATUS, METRICS)
 

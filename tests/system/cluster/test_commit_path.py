@@ -1,14 +1,10 @@
 """Delivery before the apply, and what one request costs, on real nodes. The unit suite commit_path counts a message."""
 import collections
 import json
-import pathlib
-import sys
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
-from cluster import Cluster, wait_for
-from visitors import Visited, batch, codes
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.visitors import Visited, batch, codes
 
 
 def logged(node, first):

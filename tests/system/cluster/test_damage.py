@@ -1,12 +1,10 @@
 """Damage that is hard to heal. Where it cannot be, nothing is thrown away, and the nodes say why they wait."""
 import os
-import pathlib
 import re
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for
+from tests.system.support.cluster import Cluster, wait_for
 
 
 class BesideALogRecord(unittest.TestCase):

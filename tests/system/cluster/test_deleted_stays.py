@@ -1,14 +1,11 @@
 """Deletion releases quota and space, and neither repair nor compaction brings deleted contents back."""
 import os
-import pathlib
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from forensics import count_marks
-from operating import Operating, flip_record, whole_files
+from tests.system.support.cluster import wait_for
+from tests.system.support.forensics import count_marks
+from tests.system.support.operating import Operating, flip_record, whole_files
 
 
 class Space(Operating):

@@ -1,16 +1,15 @@
 """The client library for JavaScript at a cluster of three: it goes on at another node when its own one is killed."""
 import pathlib
 import subprocess
-import sys
 import tempfile
 import time
 import unittest.mock
 
+from tests.system.support.cluster import Cluster
+from tests.system.support.node import make_certificate
+from tests.system.support.processes import free_ports, wait_for
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "support"))
-from cluster import Cluster  # noqa: E402
-from node import make_certificate  # noqa: E402
-from processes import free_ports, wait_for  # noqa: E402
 
 # Alice sends as long as standard input is open; bob, who began at the last node, must read the same.
 PROGRAM = """

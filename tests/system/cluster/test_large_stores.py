@@ -1,16 +1,14 @@
 """Stores beyond the 64 GiB that commands map by themselves. A hook lowers that: LIMIT_MIB=1024 makes a store of 3 GiB."""
 import os
-import pathlib
 import signal
 import struct
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from node import Node, binary  # noqa: E402
-from talking import Talking  # noqa: E402
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node, binary
+from tests.system.support.talking import Talking
 
 LIMIT = int(os.environ.get("LIMIT_MIB", 16)) << 20
 

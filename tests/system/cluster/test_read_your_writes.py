@@ -1,15 +1,11 @@
 """A node acknowledges a message before the commit that applies it. Here that commit is slow, and every kind of reader
 must still see the message directly after its acknowledgement."""
 import json
-import pathlib
-import sys
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
-from cluster import Cluster
-from signet_client.envelope import STORED
-from visitors import Visited, batch
+from tests.system.client.signet_client.envelope import STORED
+from tests.system.support.cluster import Cluster
+from tests.system.support.visitors import Visited, batch
 
 
 class SlowApply(Visited):

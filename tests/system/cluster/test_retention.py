@@ -11,12 +11,11 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from forensics import count_marks  # noqa: E402
-from node import Node, javascript  # noqa: E402
-from talking import Talking  # noqa: E402
-from visitors import batch, count_stored  # noqa: E402
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.forensics import count_marks
+from tests.system.support.node import Node, javascript
+from tests.system.support.talking import Talking
+from tests.system.support.visitors import batch, count_stored
 
 MARK, KEPT = "mark-7f3a91", "kept-52c0e8"
 PROFILE = """

@@ -1,18 +1,15 @@
 """Who is in, on three nodes: invitations, bans, quotas, and nodes that vouch for each other."""
 import concurrent.futures
 import json
-import pathlib
 import subprocess
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from node import javascript  # noqa: E402
-from signet_client import envelope  # noqa: E402
-from signet_client.client import Client, LoginRefused  # noqa: E402
-from visitors import Visited, batch, codes  # noqa: E402
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client, LoginRefused
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import javascript
+from tests.system.support.visitors import Visited, batch, codes
 
 JOIN = """
 await Signet.open({ store: memoryStore(), ...JSON.parse(given[0]) }).then((me) => me.close().then(() => 'in'), ({ code }) => code).then(console.log)

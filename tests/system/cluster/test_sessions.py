@@ -2,7 +2,6 @@
 is killed. Clients: the one of this repository, mosquitto_sub, Paho."""
 import json
 import os
-import pathlib
 import queue
 import subprocess
 import sys
@@ -10,13 +9,11 @@ import threading
 import time
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "client")]
-from cluster import Cluster, wait_for
-from signet_client import envelope, mqtt
-from signet_client.client import ROLES, SEAL, Client, LoginRefused
-from signet_client.envelope import Batch, Identity
-from signet_client.seals import check_consistency, check_seal
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import ROLES, SEAL, Client, LoginRefused
+from tests.system.client.signet_client.envelope import Batch, Identity
+from tests.system.client.signet_client.seals import check_consistency, check_seal
+from tests.system.support.cluster import Cluster, wait_for
 
 import paho.mqtt.client as paho
 

@@ -4,18 +4,16 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from altering_relay import AlteringRelay
-from cluster import Cluster, wait_for
-from cpp_driver import Driver
-from node import SOURCE, Node, make_certificate
-from processes import suspend
-from scale import scaled
+from tests.system.support.altering_relay import AlteringRelay
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.cpp_driver import Driver
+from tests.system.support.node import SOURCE, Node, make_certificate
+from tests.system.support.processes import suspend
+from tests.system.support.scale import scaled
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
 PREFIX, PROJECT, BUILD = (pathlib.Path(WORK.name, name) for name in ("prefix", "project", "build"))

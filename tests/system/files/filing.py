@@ -1,10 +1,10 @@
 """What the tests of files share."""
 import random
 
-from cluster import Cluster
-from talking import Talking  # before the client: it says where that lies
-from signet_client.client import DESKS, ROLES
-from signet_client.files import File
+from tests.system.client.signet_client.client import DESKS, ROLES
+from tests.system.client.signet_client.files import File
+from tests.system.support.cluster import Cluster
+from tests.system.support.talking import Talking
 
 
 def on_disk(node):

@@ -1,13 +1,10 @@
 """signet send --file when the file changes between its hashing and its upload."""
-import pathlib
 import random
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from altering_relay import AlteringRelay  # noqa: E402
-from node import Node  # noqa: E402
-from talking import Talking  # noqa: E402
+from tests.system.support.altering_relay import AlteringRelay
+from tests.system.support.node import Node
+from tests.system.support.talking import Talking
 
 CHUNK_BYTES = 16_384
 

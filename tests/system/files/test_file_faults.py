@@ -1,6 +1,5 @@
 """Files and objects while nodes die, lose what they had, or run out of room. VERSIONS=10000 is the long form."""
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
@@ -8,13 +7,12 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from filing import Filing, on_disk  # noqa: E402
-from node import Node  # noqa: E402
-from signet_client import envelope, mqtt  # noqa: E402
-from signet_client.client import OBJECT  # noqa: E402
-from visitors import batch, codes  # noqa: E402
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import OBJECT
+from tests.system.files.filing import Filing, on_disk
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
+from tests.system.support.visitors import batch, codes
 
 
 class OneNode(Filing):
@@ -48,7 +46,7 @@ class OneNode(Filing):
             ]
             if subprocess.run([*inside, "true"]).returncode != 0:
                 self.skipTest("no mounts of one's own here")
-            subprocess.run([*inside, sys.executable, __file__, "-k", "disk_that_fills"], check=True)
+            subprocess.run([*inside, sys.executable, "-m", __spec__.name, "-k", "disk_that_fills"], check=True)
             return
         self.node = self.enterContext(Node({"storage.free_bytes_min": 8 << 20}))
         alice, ballast = self.person(), self.node.directory / "ballast"

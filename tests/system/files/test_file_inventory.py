@@ -4,12 +4,10 @@ import json
 import pathlib
 import re
 import shutil
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from operating import Operating, flip, whole_files
+from tests.system.support.cluster import wait_for
+from tests.system.support.operating import Operating, flip, whole_files
 
 
 def token_in(text):

@@ -2,18 +2,15 @@
 import http.client
 import json
 import os
-import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from filing import Filing, on_disk  # noqa: E402
-from node import Node  # noqa: E402
-from signet_client.client import FILE  # noqa: E402
-from signet_client.files import File  # noqa: E402
+from tests.system.client.signet_client.client import FILE
+from tests.system.client.signet_client.files import File
+from tests.system.files.filing import Filing, on_disk
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
 
 
 class OneNode(Filing):

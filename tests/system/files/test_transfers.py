@@ -9,14 +9,12 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from filing import Filing, on_disk  # noqa: E402
-from node import binary  # noqa: E402
+from tests.system.files.filing import Filing, on_disk
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import binary
 
 
 def own_memory(process):

@@ -13,8 +13,8 @@ import urllib.parse
 from collections.abc import Iterable
 
 import jsonschema
-from gateway_fixture import Account, Gateway, Json
-from processes import wait_for
+from tests.system.gateway.gateway_fixture import Account, Gateway, Json
+from tests.system.support.processes import wait_for
 
 DESCRIPTION_FILE = pathlib.Path(__file__).resolve().parents[3] / "gateway/http/openapi.json"
 DESCRIPTION = json.loads(DESCRIPTION_FILE.read_text())

@@ -5,17 +5,15 @@ import dataclasses
 import json
 import pathlib
 import subprocess
-import sys
 import unittest
 import urllib.request
 import uuid
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from commands import Workspace, binary
-from node import Node, make_certificate
-from processes import Server, free_ports, wait_for
-from talking import lines
+from tests.system.support.commands import Workspace, binary
+from tests.system.support.node import Node, make_certificate
+from tests.system.support.processes import Server, free_ports, wait_for
+from tests.system.support.talking import lines
 
 Json = dict[str, Any]
 

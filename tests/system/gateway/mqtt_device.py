@@ -4,8 +4,8 @@ import itertools
 import struct
 from typing import Any
 
-from gateway_fixture import Account, GatewayTest, Json, body_of
-from signet_client import mqtt
+from tests.system.client.signet_client import mqtt
+from tests.system.gateway.gateway_fixture import Account, GatewayTest, Json, body_of
 
 V311, V5 = 4, 5
 PUBREC, PUBREL, PUBCOMP = 5, 6, 7

@@ -11,7 +11,7 @@ import subprocess
 import threading
 
 import paho.mqtt.client as paho
-from gateway_fixture import Server, free_ports
+from tests.system.gateway.gateway_fixture import Server, free_ports
 
 MOSQUITTO = shutil.which("mosquitto") or shutil.which("/usr/sbin/mosquitto")
 MQTT_JS = """

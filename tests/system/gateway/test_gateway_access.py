@@ -4,13 +4,13 @@ import json
 import pathlib
 import unittest
 
-from described_http import Client
-from mqtt_device import MqttTest
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.mqtt_device import MqttTest
 
-from processes import wait_for
-from signet_client import mqtt
-from signet_client.client import QUERY, ROLES
-from visitors import Visited
+from tests.system.client.signet_client import mqtt
+from tests.system.client.signet_client.client import QUERY, ROLES
+from tests.system.support.processes import wait_for
+from tests.system.support.visitors import Visited
 
 HERE = pathlib.Path(__file__).resolve().parent
 REQUEST, REQUEST_MEDIA = "signet.request", "application/vnd.signet.request"

@@ -5,11 +5,11 @@ import time
 import unittest
 import urllib.parse
 
-from described_http import DESCRIPTION, Client
-from gateway_fixture import GatewayTest
+from tests.system.gateway.described_http import DESCRIPTION, Client
+from tests.system.gateway.gateway_fixture import GatewayTest
 
-from desk import PROGRAM
-from processes import wait_for
+from tests.system.support.desk import PROGRAM
+from tests.system.support.processes import wait_for
 
 JOB = "/v1/actors/desk/job/"
 

@@ -8,9 +8,9 @@ import subprocess
 import unittest
 
 import paho.mqtt.client as paho
-from gateway_fixture import Account, binary
-from mqtt_device import MqttTest
-from node import javascript
+from tests.system.gateway.gateway_fixture import Account, binary
+from tests.system.gateway.mqtt_device import MqttTest
+from tests.system.support.node import javascript
 
 MQTT_JS = """
 import mqtt from 'mqtt'

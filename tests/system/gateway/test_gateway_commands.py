@@ -6,20 +6,17 @@ import pathlib
 import shutil
 import socket
 import subprocess
-import sys
 import unittest
 import urllib.error
 import urllib.request
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bots"))
-from commands import Workspace, binary
-from gateway_fixture import Account, Gateway, GatewayTest, Json
-from node import SOURCE, Node
-from processes import wait_for
-from system_calls import allowed_by_unit, only
-from talking import lines
+from tests.system.bots.system_calls import allowed_by_unit, only
+from tests.system.gateway.gateway_fixture import Account, Gateway, GatewayTest, Json
+from tests.system.support.commands import Workspace, binary
+from tests.system.support.node import SOURCE, Node
+from tests.system.support.processes import wait_for
+from tests.system.support.talking import lines
 
 WITHOUT_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 WEBHOOK = "https://hooks.invalid/token-in-the-path"

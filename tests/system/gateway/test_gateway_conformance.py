@@ -4,8 +4,8 @@ import struct
 import time
 import unittest
 
-from mqtt_device import PUBCOMP, PUBREC, PUBREL, V5, V311, MqttTest
-from signet_client import mqtt
+from tests.system.client.signet_client import mqtt
+from tests.system.gateway.mqtt_device import PUBCOMP, PUBREC, PUBREL, V5, V311, MqttTest
 
 NO_LOCAL, RETAIN_AS_PUBLISHED, RETAINED_IF_NEW, NEVER_RETAINED = 4, 8, 16, 32
 

@@ -5,10 +5,10 @@ import shutil
 import time
 import unittest
 
-from described_http import Client
-from gateway_fixture import Account
-from mqtt_device import V5, V311, Device, MqttTest, mqtt
-from processes import wait_for
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.gateway_fixture import Account
+from tests.system.gateway.mqtt_device import V5, V311, Device, MqttTest, mqtt
+from tests.system.support.processes import wait_for
 
 
 class Delivery(MqttTest):

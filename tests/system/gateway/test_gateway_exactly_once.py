@@ -3,8 +3,8 @@
 import signal
 import unittest
 
-from gateway_fixture import Account
-from mqtt_device import PUBREC, V5, V311, Device, MqttTest
+from tests.system.gateway.gateway_fixture import Account
+from tests.system.gateway.mqtt_device import PUBREC, V5, V311, Device, MqttTest
 
 
 class ExactlyOnce(MqttTest):

@@ -4,13 +4,13 @@ import signal
 import time
 import unittest
 
-from described_http import Client, texts
-from gateway_fixture import Gateway
-from cluster import Cluster, Member
-from desk import PROGRAM
-from mqtt_device import Device
-from processes import suspend, wait_for
-from talking import lines
+from tests.system.gateway.described_http import Client, texts
+from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.gateway.mqtt_device import Device
+from tests.system.support.cluster import Cluster, Member
+from tests.system.support.desk import PROGRAM
+from tests.system.support.processes import suspend, wait_for
+from tests.system.support.talking import lines
 
 
 class Failover(unittest.TestCase):

@@ -13,14 +13,14 @@ import tempfile
 import time
 import unittest
 
-from described_http import Client, EventStream, texts
-from gateway_fixture import Account, Gateway, GatewayTest
-from cluster import Cluster
-from mqtt_device import Device
-from node import Node
-from processes import wait_for
-from signet_client import mqtt
-from webhook_endpoint import WebhookEndpoint
+from tests.system.client.signet_client import mqtt
+from tests.system.gateway.described_http import Client, EventStream, texts
+from tests.system.gateway.gateway_fixture import Account, Gateway, GatewayTest
+from tests.system.gateway.mqtt_device import Device
+from tests.system.gateway.webhook_endpoint import WebhookEndpoint
+from tests.system.support.cluster import Cluster
+from tests.system.support.node import Node
+from tests.system.support.processes import wait_for
 
 
 class FaultTest(GatewayTest):
@@ -616,7 +616,7 @@ class FullDisk(unittest.TestCase):
             inside = ["unshare", "-rm", "env", "OWN_MOUNTS=1"]
             if subprocess.run([*inside, "true"]).returncode != 0:
                 self.skipTest("this user cannot create a mount namespace")
-            subprocess.run([*inside, sys.executable, __file__, "FullDisk"], check=True)
+            subprocess.run([*inside, sys.executable, "-m", __spec__.name, "FullDisk"], check=True)
             return
         node = self.enterContext(Node())
         gateway, disk = Gateway(node, [node.url], ("http",)), node.home / "gateway"

@@ -5,8 +5,8 @@ The scripts imitate the topics, flags and order of each program's packets. The p
 
 import unittest
 
-from gateway_fixture import Account
-from mqtt_device import V311, Device, MqttTest
+from tests.system.gateway.gateway_fixture import Account
+from tests.system.gateway.mqtt_device import V311, Device, MqttTest
 
 
 class Firmware(MqttTest):

@@ -5,8 +5,8 @@ import pathlib
 import re
 import unittest
 
-from gateway_fixture import Account, Gateway, Node, lines
-from mqtt_device import Device, MqttTest
+from tests.system.gateway.gateway_fixture import Account, Gateway, Node, lines
+from tests.system.gateway.mqtt_device import Device, MqttTest
 
 AROUND = pathlib.Path(__file__).resolve().parents[3] / "tools/around"
 

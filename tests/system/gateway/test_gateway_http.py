@@ -14,11 +14,11 @@ import unittest
 import urllib.parse
 
 import jsonschema
-from described_http import DESCRIPTION, Client, EventStream, payload_of, texts
-from gateway_fixture import GatewayTest, Json, body_of
-from node import SOURCE, make_certificate
-from processes import wait_for
-from webhook_endpoint import WebhookEndpoint
+from tests.system.gateway.described_http import DESCRIPTION, Client, EventStream, payload_of, texts
+from tests.system.gateway.gateway_fixture import GatewayTest, Json, body_of
+from tests.system.gateway.webhook_endpoint import WebhookEndpoint
+from tests.system.support.node import SOURCE, make_certificate
+from tests.system.support.processes import wait_for
 
 PAYLOAD_BYTES_MAX = 192_000
 FILE_BYTES_MAX = 1 << 20

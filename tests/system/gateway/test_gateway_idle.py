@@ -2,9 +2,9 @@
 
 import unittest
 
-from described_http import Client
-from mqtt_device import PUBCOMP, PUBREC, PUBREL, V311, MqttTest, mqtt
-from processes import wait_for
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.mqtt_device import PUBCOMP, PUBREC, PUBREL, V311, MqttTest, mqtt
+from tests.system.support.processes import wait_for
 
 UNSUBSCRIBE, UNSUBACK = 10, 11
 

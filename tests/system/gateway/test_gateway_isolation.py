@@ -6,9 +6,9 @@ import shutil
 import socket
 import unittest
 
-from gateway_fixture import Gateway, lines, wait_for
-from mqtt_device import V311, MqttTest
-from signet_client import mqtt
+from tests.system.client.signet_client import mqtt
+from tests.system.gateway.gateway_fixture import Gateway, lines, wait_for
+from tests.system.gateway.mqtt_device import V311, MqttTest
 
 
 class Isolation(MqttTest):

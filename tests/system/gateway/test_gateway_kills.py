@@ -7,9 +7,9 @@ import concurrent.futures
 import os
 import unittest
 
-from gateway_fixture import GatewayTest, wait_for
-from processes import poll
-from stock_clients import MOSQUITTO, Bridge, MqttJs, Paho
+from tests.system.gateway.gateway_fixture import GatewayTest, wait_for
+from tests.system.gateway.stock_clients import MOSQUITTO, Bridge, MqttJs, Paho
+from tests.system.support.processes import poll
 
 KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), 500
 

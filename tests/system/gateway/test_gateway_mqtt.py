@@ -3,8 +3,8 @@
 import json
 import unittest
 
-from gateway_fixture import Account, body_of
-from mqtt_device import PUBREC, V5, V311, MqttTest, mqtt
+from tests.system.gateway.gateway_fixture import Account, body_of
+from tests.system.gateway.mqtt_device import PUBREC, V5, V311, MqttTest, mqtt
 
 PAYLOAD_BYTES_MAX = 192_000
 OTHER_ERROR, NOT_AUTHORIZED, TOPIC_INVALID, PACKET_TOO_LARGE = 0x83, 0x87, 0x90, 0x95

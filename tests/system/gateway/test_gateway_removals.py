@@ -5,12 +5,12 @@ import signal
 import subprocess
 import unittest
 
-from described_http import Client
-from gateway_fixture import Json, binary
-from mqtt_device import MqttTest
-from node import javascript
-from processes import suspend, wait_for
-from webhook_endpoint import WebhookEndpoint
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.gateway_fixture import Json, binary
+from tests.system.gateway.mqtt_device import MqttTest
+from tests.system.gateway.webhook_endpoint import WebhookEndpoint
+from tests.system.support.node import javascript
+from tests.system.support.processes import suspend, wait_for
 
 # The node accepts "forged" after the laptop has made the cutoff, which is what a node that ignores the removal does.
 REMOVAL = """

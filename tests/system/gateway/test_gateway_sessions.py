@@ -3,8 +3,8 @@
 import dataclasses
 import unittest
 
-from mqtt_device import V5, V311, MqttTest, mqtt
-from wills import leave_will
+from tests.system.gateway.mqtt_device import V5, V311, MqttTest, mqtt
+from tests.system.support.wills import leave_will
 
 NOT_AUTHORIZED, TAKEN_OVER = 0x87, 0x8E
 PERSISTENT = {"clean": False, "props": {"session_expiry": 3600}}

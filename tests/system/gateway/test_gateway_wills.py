@@ -3,11 +3,11 @@
 import signal
 import unittest
 
-from gateway_fixture import Account
-from forensics import count_marks
-from mqtt_device import V5, MqttTest
-from processes import wait_for
-from wills import leave_will
+from tests.system.gateway.gateway_fixture import Account
+from tests.system.gateway.mqtt_device import V5, MqttTest
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import wait_for
+from tests.system.support.wills import leave_will
 
 HOUR_S = 3600
 

@@ -10,8 +10,8 @@ import queue
 import ssl
 import threading
 
-from described_http import DESCRIPTION, check_headers, validate
-from gateway_fixture import Json
+from tests.system.gateway.described_http import DESCRIPTION, check_headers, validate
+from tests.system.gateway.gateway_fixture import Json
 
 
 @dataclasses.dataclass

@@ -8,11 +8,10 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import Node
-from processes import free_ports
-from signet_client import envelope
-from signet_client.client import Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.support.node import Node
+from tests.system.support.processes import free_ports
 
 
 def get(port, path, method="GET"):

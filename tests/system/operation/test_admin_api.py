@@ -2,18 +2,15 @@
 import http.server
 import json
 import os
-import pathlib
 import socketserver
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import AdminConnection, wait_for
-from node import Node, binary
+from tests.system.support.cluster import AdminConnection, wait_for
+from tests.system.support.node import Node, binary
 
 WRONG_TYPES: list[tuple[str, dict[str, Any], str]] = [
     ("/backup", {"files_missing": "none"}, "files_missing"),

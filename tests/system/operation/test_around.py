@@ -1,18 +1,15 @@
 """The files of tools/around with the programs that they are for: Prometheus, HAProxy, nginx, logrotate."""
 import gzip
 import json
-import pathlib
 import re
 import socket
 import subprocess
-import sys
 import unittest
 import urllib.parse
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, free_ports, wait_for  # noqa: E402
-from node import SOURCE, Node, javascript, make_certificate  # noqa: E402
+from tests.system.support.cluster import Cluster, free_ports, wait_for
+from tests.system.support.node import SOURCE, Node, javascript, make_certificate
 
 AROUND = SOURCE / "tools/around"
 

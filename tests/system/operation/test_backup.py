@@ -10,12 +10,11 @@ import sys
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for
-from node import Node, binary
-from signet_client import envelope
-from signet_client.client import Client
-from signet_client.mqtt import Closed, Timeout
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.client.signet_client.mqtt import Closed, Timeout
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import Node, binary
 
 
 class Load(threading.Thread):

@@ -1,15 +1,12 @@
 """A program with test hooks says that it is not for production, and cannot be packaged by mistake."""
 import os
-import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster  # noqa: E402
-from commands import binary  # noqa: E402
-from node import SOURCE, Node  # noqa: E402
+from tests.system.support.cluster import Cluster
+from tests.system.support.commands import binary
+from tests.system.support.node import SOURCE, Node
 
 
 class WithTestHooks(unittest.TestCase):

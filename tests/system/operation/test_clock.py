@@ -1,15 +1,12 @@
 """A node whose machine's clock jumps: libfaketime plays the clock to the node alone."""
 import json
-import pathlib
-import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from node import Node
-from signet_client.client import Client, LoginRefused
-from signet_client.envelope import Identity
+from tests.system.client.signet_client.client import Client, LoginRefused
+from tests.system.client.signet_client.envelope import Identity
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node
 
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 DAY = 86_400

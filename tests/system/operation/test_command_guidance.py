@@ -2,16 +2,13 @@
 import pathlib
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "bots"))
-from cluster import Cluster  # noqa: E402
-from commands import binary  # noqa: E402
-from juggling import Juggling  # noqa: E402
-from node import Node  # noqa: E402
-from operating import flip, whole_files  # noqa: E402
+from tests.system.bots.juggling import Juggling
+from tests.system.support.cluster import Cluster
+from tests.system.support.commands import binary
+from tests.system.support.node import Node
+from tests.system.support.operating import flip, whole_files
 
 
 class Guidance(unittest.TestCase):

@@ -6,15 +6,12 @@ import pathlib
 import re
 import signal
 import socket
-import sys
 import time
 import unittest
 from html.parser import HTMLParser
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support"), str(HERE.parent / "bots")]
-from cluster_bots import BOTS, children
-from node import SOURCE, Node
+from tests.system.bots.cluster_bots import BOTS, children
+from tests.system.support.node import SOURCE, Node
 
 
 class Outside(HTMLParser):

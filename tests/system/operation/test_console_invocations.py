@@ -4,21 +4,18 @@ SIGNET_SCREENSHOT names a file for the picture in the manual.
 """
 import json
 import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
-import browser
-from commands import binary
-from described_http import Client
-from desk import PROGRAM, Desk, line_of
-from gateway_fixture import Gateway
-from node import Node
-from processes import wait_for
-from talking import Talking
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.support import browser
+from tests.system.support.commands import binary
+from tests.system.support.desk import PROGRAM, Desk, line_of
+from tests.system.support.node import Node
+from tests.system.support.processes import wait_for
+from tests.system.support.talking import Talking
 
 HOSTILE = "<img src=x onerror=alert(1)>'; touch $HOME\"&view=x"
 OVERFLOWS = "[...document.querySelectorAll('section')].filter(each => each.scrollWidth > each.clientWidth).length"

@@ -1,16 +1,13 @@
 """The web console in a real browser. Skipped (77) where there is none: `tools/setup browser` installs it."""
 import os
-import pathlib
 import signal
 import sys
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "support"))
-import browser
-from node import Node
-from signet_client import envelope
-from signet_client.client import Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.support import browser
+from tests.system.support.node import Node
 
 DRAWN = "document.querySelectorAll('#stations li').length === 9"
 

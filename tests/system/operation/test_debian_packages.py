@@ -4,12 +4,10 @@ import os
 import pathlib
 import platform
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import SOURCE, binary
+from tests.system.support.node import SOURCE, binary
 
 # Since Debian 13, packages install nothing into /lib.
 UNIT = ("" if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm" else "usr/") + "lib/systemd/system/signet@.service"

@@ -1,15 +1,12 @@
 """`signet doctor`: before a node starts, while it runs, and when something is wrong."""
 import json
 import os
-import pathlib
 import socket
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster
-from node import Node
+from tests.system.support.cluster import Cluster
+from tests.system.support.node import Node
 
 
 def lines(done, level):

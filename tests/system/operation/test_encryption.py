@@ -2,7 +2,6 @@
 import base64
 import hashlib
 import os
-import pathlib
 import re
 import secrets
 import shutil
@@ -10,12 +9,11 @@ import sys
 import unittest
 import zipapp
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for
-from forensics import opened
-from node import SOURCE, Node
-from signet_client import envelope
-from signet_client.client import Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.forensics import opened
+from tests.system.support.node import SOURCE, Node
 
 DIARY = '''
 import signet_bot

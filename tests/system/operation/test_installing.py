@@ -4,13 +4,11 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from node import SOURCE, Node
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import SOURCE, Node
 
 APP = """
 import { webcrypto } from 'node:crypto'

@@ -1,12 +1,9 @@
 """signet invocation and signet trace, on real nodes."""
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from desk import PROGRAM, Desk, line_of
-from operating import Operating
-from processes import wait_for
+from tests.system.support.desk import PROGRAM, Desk, line_of
+from tests.system.support.operating import Operating
+from tests.system.support.processes import wait_for
 
 STATES = {
     "sleeping": "sleeping",

@@ -7,9 +7,8 @@ import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from node import Node  # noqa: E402
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import Node
 
 RESOLVER = """#!/usr/bin/python3
 import socket

@@ -1,14 +1,12 @@
 """An operator changes who belongs to a cluster, with the commands of the runbook: add, remove, transfer, grow, recover."""
 import concurrent.futures
 import json
-import pathlib
 import shutil
 import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, wait_for
+from tests.system.support.cluster import Cluster, wait_for
 
 
 class Alone(Cluster):

@@ -1,18 +1,15 @@
 """What an operator does first: the shipped cluster.conf."""
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import SOURCE, Node, binary
-from signet_client import envelope, mqtt
-from signet_client.client import Client
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import Client
+from tests.system.support.node import SOURCE, Node, binary
 
 
 class ShippedNode(Node):

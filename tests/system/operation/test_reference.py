@@ -4,18 +4,14 @@ import pathlib
 import re
 import shlex
 import subprocess
-import sys
 import tempfile
 import unittest
 import urllib.request
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "released"))
-from commands import Workspace, binary
-from gateway_fixture import Gateway
-from node import SOURCE, Node
-from public_names import current_names, names, released_names, rows
+from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.released.public_names import current_names, names, released_names, rows
+from tests.system.support.commands import Workspace, binary
+from tests.system.support.node import SOURCE, Node
 
 UNKNOWN_FLAG = "-Z"  # a long one would be reported before any other mistake
 

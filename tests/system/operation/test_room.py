@@ -1,19 +1,17 @@
 """Readers beside a node, and a store that is full. MESSAGES=200000 is the long form."""
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for  # noqa: E402
-from node import Node, binary  # noqa: E402
-from processes import suspend  # noqa: E402
-from signet_client import envelope  # noqa: E402
-from signet_client.client import OUTBOX, Client, LoginRefused  # noqa: E402
-from visitors import Visited, batch  # noqa: E402
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import OUTBOX, Client, LoginRefused
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import Node, binary
+from tests.system.support.processes import suspend
+from tests.system.support.visitors import Visited, batch
 
 # Begins a read transaction with LMDB itself, says so, and waits.
 HOLD = """

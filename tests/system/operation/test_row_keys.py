@@ -1,12 +1,9 @@
 """Deletion overwrites a row's key in its block, so the data file must hold no other copy of that key."""
 import collections
-import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from forensics import blocks
-from node import Node
+from tests.system.support.forensics import blocks
+from tests.system.support.node import Node
 
 KEY_BYTES = 16
 

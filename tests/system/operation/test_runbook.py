@@ -4,13 +4,11 @@ import pathlib
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import free_ports  # noqa: E402
-from node import SOURCE, binary  # noqa: E402
+from tests.system.support.cluster import free_ports
+from tests.system.support.node import SOURCE, binary
 
 
 class Runbook(unittest.TestCase):

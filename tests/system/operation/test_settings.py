@@ -1,19 +1,16 @@
 """cluster.conf, passphrases and certificates as people write, save and renew them."""
 import json
-import pathlib
 import signal
 import socket
 import ssl
 import subprocess
-import sys
 import unicodedata
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster, free_ports, wait_for  # noqa: E402
-from node import Node, make_certificate  # noqa: E402
-from signet_client import mqtt  # noqa: E402
-from visitors import Visited  # noqa: E402
+from tests.system.client.signet_client import mqtt
+from tests.system.support.cluster import Cluster, free_ports, wait_for
+from tests.system.support.node import Node, make_certificate
+from tests.system.support.visitors import Visited
 
 MISTAKES = {
     '[listen]\nmqtt = "*:1883"': '"0.0.0.0:1883"',

@@ -13,14 +13,12 @@ import tempfile
 import threading
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "gateway"))
-from described_http import Client
-from desk import PROGRAM, Desk
-from gateway_fixture import Gateway
-from node import make_certificate
-from operating import Operating
-from processes import wait_for
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.support.desk import PROGRAM, Desk
+from tests.system.support.node import make_certificate
+from tests.system.support.operating import Operating
+from tests.system.support.processes import wait_for
 
 INCLUDE = pathlib.Path("/usr/include")
 TRACE, PARENT = "1f" * 16, "2e" * 8

@@ -1,15 +1,13 @@
 """An old backup can announce encryption keys that their devices have deleted. No message is accepted for those alone."""
 import pathlib
 import shutil
-import sys
 import unittest
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / each) for each in ("support", "gateway")]
-from described_http import Client, texts
-from gateway_fixture import Gateway
-from node import javascript
-from operating import Operating
-from processes import wait_for
+from tests.system.gateway.described_http import Client, texts
+from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.support.node import javascript
+from tests.system.support.operating import Operating
+from tests.system.support.processes import wait_for
 
 APP = """
 const [url, to] = given

@@ -2,14 +2,12 @@
 import json
 import pathlib
 import socket
-import sys
 import unittest
 from unittest import mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from node import javascript
-from operating import Operating
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import javascript
+from tests.system.support.operating import Operating
 
 APP = """
 const [url, store, to, text, count] = given

@@ -2,16 +2,14 @@
 import json
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 from collections.abc import Sequence
 from typing import Any
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Member, wait_for  # noqa: E402
-from node import binary  # noqa: E402
-from operating import Operating  # noqa: E402
+from tests.system.support.cluster import Member, wait_for
+from tests.system.support.node import binary
+from tests.system.support.operating import Operating
 
 SEND_LINES = ("send", "--as", "alice", "--to", "bob", "--lines")
 FOLLOW = ("inbox", "--as", "bob", "--follow")

@@ -2,17 +2,14 @@
 import concurrent.futures
 import json
 import os
-import pathlib
-import sys
 import threading
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import AdminConnection, Cluster, wait_for
-from signet_client import envelope, mqtt
-from signet_client.client import FILE, METRICS, ROLES, SEAL, STATUS
-from signet_client.files import File
-from visitors import Visited, batch, codes, count_stored
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import FILE, METRICS, ROLES, SEAL, STATUS
+from tests.system.client.signet_client.files import File
+from tests.system.support.cluster import AdminConnection, Cluster, wait_for
+from tests.system.support.visitors import Visited, batch, codes, count_stored
 
 BACKGROUND = [
     "files",

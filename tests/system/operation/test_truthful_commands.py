@@ -1,15 +1,12 @@
 """Exit code 0 means that the work was done, and only a matching link proves that a message was accepted."""
 import json
-import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import wait_for
-from node import binary
-from operating import Operating
+from tests.system.support.cluster import wait_for
+from tests.system.support.node import binary
+from tests.system.support.operating import Operating
 
 
 class Commands(Operating):

@@ -18,10 +18,9 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-import browser
-from cluster import free_ports, wait_for
-from node import SOURCE, binary
+from tests.system.support import browser
+from tests.system.support.cluster import free_ports, wait_for
+from tests.system.support.node import SOURCE, binary
 
 TUTORIALS = SOURCE / "docs/learn/tutorials"
 HEADING_OR_BLOCK = re.compile(r"^#+ ([^\n]+)$|^```(\w*)(?: (\S+))?\n(.*?)^```$", re.M | re.S)

@@ -2,13 +2,11 @@
 import json
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from cluster import Cluster  # noqa: E402
-from commands import binary  # noqa: E402
+from tests.system.support.cluster import Cluster
+from tests.system.support.commands import binary
 
 
 class TypedInput(unittest.TestCase):

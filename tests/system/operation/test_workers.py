@@ -1,12 +1,10 @@
 """Workers that have nothing to do sleep. The test counts context switches, and measures no time."""
 import json
 import pathlib
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import Node
-from processes import wait_for
+from tests.system.support.node import Node
+from tests.system.support.processes import wait_for
 
 WORKERS = 64
 WORKER_NAME = "signet.worker"

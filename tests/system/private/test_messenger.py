@@ -10,9 +10,8 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-import browser  # noqa: E402
-from node import SOURCE, Node  # noqa: E402
+from tests.system.support import browser
+from tests.system.support.node import SOURCE, Node
 
 CLIENT = SOURCE / "clients/javascript"
 

@@ -5,21 +5,18 @@ import os
 import pathlib
 import shutil
 import subprocess
-import sys
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from altering_relay import AlteringRelay  # noqa: E402
-from cluster import Cluster, wait_for  # noqa: E402
-from forensics import count_marks  # noqa: E402
-from node import SOURCE, Node, binary, javascript  # noqa: E402
-from scale import scaled  # noqa: E402
-from talking import Talking  # noqa: E402
-from visitors import ROLES, envelope  # noqa: E402
-from signet_client.client import READERS, SIGNAL  # noqa: E402
+from tests.system.client.signet_client.client import READERS, SIGNAL
+from tests.system.support.altering_relay import AlteringRelay
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.forensics import count_marks
+from tests.system.support.node import SOURCE, Node, binary, javascript
+from tests.system.support.scale import scaled
+from tests.system.support.talking import Talking
+from tests.system.support.visitors import ROLES, envelope
 
-sys.path.insert(0, str(SOURCE / "tests/vectors"))
-import boxes  # noqa: E402
+from tests.vectors import boxes
 
 ECHO = """
 const me = await Signet.open({ url: given[0], store: given[1], privacy: 'required' })

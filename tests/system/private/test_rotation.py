@@ -1,16 +1,13 @@
 """What `signet id rotate` does to the private messages that its identity receives."""
 import concurrent.futures
-import pathlib
 import shutil
-import sys
 import threading
 import unittest
 from collections.abc import Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from altering_relay import AlteringRelay
-from node import Node, javascript
-from talking import Talking
+from tests.system.support.altering_relay import AlteringRelay
+from tests.system.support.node import Node, javascript
+from tests.system.support.talking import Talking
 
 APP = """
 const [url, store, to, text, asFile] = given

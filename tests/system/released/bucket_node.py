@@ -2,10 +2,10 @@
 import pathlib
 import shutil
 
-from installation import SOURCE, Installation, Json
-from fake_s3 import FakeS3
-from processes import wait_for
-from s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.bucket.fake_s3 import FakeS3
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET, Bucket
+from tests.system.released.installation import SOURCE, Installation, Json
+from tests.system.support.processes import wait_for
 
 LOCATION = "s3://released/signet"
 FILE = bytes(reversed(range(256))) * 4

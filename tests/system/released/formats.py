@@ -2,7 +2,7 @@
 import hashlib
 import re
 
-from installation import SOURCE, Json
+from tests.system.released.installation import SOURCE, Json
 
 FORMAT_NUMBERS = {
     "oldest readable store": ("storage/tables/rows.hpp", r"format_oldest = (\d+)"),

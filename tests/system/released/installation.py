@@ -3,16 +3,14 @@ import dataclasses
 import json
 import pathlib
 import subprocess
-import sys
 import time
 from typing import Any
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parent / each) for each in ("support", "bucket", "gateway")]
-from node import SOURCE, Node
-from processes import wait_for
-from talking import lines
+from tests.system.support.node import SOURCE, Node
+from tests.system.support.processes import wait_for
+from tests.system.support.talking import lines
 
+HERE = pathlib.Path(__file__).resolve().parent
 Json = dict[str, Any]
 
 

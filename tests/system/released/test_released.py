@@ -2,9 +2,9 @@
 import concurrent.futures
 import unittest
 
-from installation import Installation, Release, releases
-from forensics import count_marks
-from processes import wait_for
+from tests.system.released.installation import Installation, Release, releases
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import wait_for
 
 
 class Released(unittest.TestCase):

@@ -1,10 +1,10 @@
 """The work that fixture_bot.py and the node had not finished when a fixture was made continues where it stopped."""
 import unittest
 
-from installation import Installation, releases
-from forensics import count_marks
-from lmdb_tables import read_tables
-from processes import wait_for
+from tests.system.released.installation import Installation, releases
+from tests.system.released.lmdb_tables import read_tables
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import wait_for
 
 
 class ReleasedBots(unittest.TestCase):

@@ -1,9 +1,9 @@
 """The backup, the archive and the file that each release has put into a bucket can be read."""
 import unittest
 
-from installation import Installation, releases
-from bucket_node import FILE, LOCATION, new_node, upload_objects
-from fake_s3 import FakeS3
+from tests.system.bucket.fake_s3 import FakeS3
+from tests.system.released.bucket_node import FILE, LOCATION, new_node, upload_objects
+from tests.system.released.installation import Installation, releases
 
 
 class ReleasedBucket(unittest.TestCase):

@@ -1,8 +1,8 @@
 """The identity home and the messenger's store of each release keep their keys, their history and what they have not sent."""
 import unittest
 
-from installation import Installation, Release, releases
-from write_node import PUSH_VARIABLES
+from tests.system.released.installation import Installation, Release, releases
+from tests.system.released.write_node import PUSH_VARIABLES
 
 CONTACTS = "me.contacts.map((each) => each.name)"
 HISTORY = f"""

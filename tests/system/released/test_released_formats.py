@@ -1,10 +1,10 @@
 """The formats of the newest release are unchanged, and the fixture of each feature level covers what that level adds."""
 import unittest
 
-from installation import Installation, Release, releases
-import formats
-from lmdb_tables import read_tables
-from talking import lines
+from tests.system.released import formats
+from tests.system.released.installation import Installation, Release, releases
+from tests.system.released.lmdb_tables import read_tables
+from tests.system.support.talking import lines
 
 GUIDE = 'See "Frozen formats" in docs/extending.md.'
 # The numbers that have changed since a release. The fixture of the next release freezes them.

@@ -4,11 +4,11 @@ import shutil
 import unittest
 from collections.abc import Iterator
 
-from installation import Installation, Release, releases
-from described_http import Client, texts
-from gateway_fixture import Account, Gateway
-from mqtt_device import Device
-from write_gateway import REQUEST_WITH_KEY, SESSION
+from tests.system.gateway.described_http import Client, texts
+from tests.system.gateway.gateway_fixture import Account, Gateway
+from tests.system.gateway.mqtt_device import Device
+from tests.system.released.installation import Installation, Release, releases
+from tests.system.released.write_gateway import REQUEST_WITH_KEY, SESSION
 
 
 @contextlib.contextmanager

@@ -1,8 +1,8 @@
 """The stores, backups and archives of each release still give the state that the release recorded."""
 import unittest
 
-from installation import Installation, releases
-from talking import lines
+from tests.system.released.installation import Installation, releases
+from tests.system.support.talking import lines
 
 
 class ReleasedStores(unittest.TestCase):

@@ -3,15 +3,15 @@ import contextlib
 import dataclasses
 import time
 
-from installation import Installation, Json
-from described_http import Client
-from forensics import count_marks
-from gateway_fixture import Account, Gateway
-from mqtt_device import PUBREC, V311, Device
-from processes import suspend, wait_for
-from signet_client import mqtt
-from talking import lines
-from wills import leave_will
+from tests.system.client.signet_client import mqtt
+from tests.system.gateway.described_http import Client
+from tests.system.gateway.gateway_fixture import Account, Gateway
+from tests.system.gateway.mqtt_device import PUBREC, V311, Device
+from tests.system.released.installation import Installation, Json
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import suspend, wait_for
+from tests.system.support.talking import lines
+from tests.system.support.wills import leave_will
 
 SESSION = {"client_id": "kept", "clean": False, "props": {"session_expiry": 86_400}}
 REQUEST_WITH_KEY = ("POST", "/v1/messages/counter?wait=30", b"5", {"Idempotency-Key": "7"})

@@ -9,10 +9,10 @@ import shutil
 import subprocess
 import zipfile
 
-from installation import HERE, Installation, Json
-from commands import binary
-from lmdb_tables import read_tables
-from processes import wait_for
+from tests.system.released.installation import HERE, Installation, Json
+from tests.system.released.lmdb_tables import read_tables
+from tests.system.support.commands import binary
+from tests.system.support.processes import wait_for
 
 FILE = bytes(range(256)) * 4
 PUSH_VARIABLES = {"SIGNET_PUSH_HOSTS": "push.invalid", "SIGNET_PUSH_CONTACT": "mailto:operator@example.org"}

@@ -5,18 +5,17 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[0] / "support"))
-from node import Node
-from signet_client import envelope
-from signet_client.client import Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import Client
+from tests.system.support.node import Node
 
 import paho.mqtt.client as paho
+
+HERE = pathlib.Path(__file__).resolve().parent
 
 INBOX, OUTBOX, RECEIPTS = "signet/v1/inbox", "signet/v1/outbox", "signet/v1/receipts"
 

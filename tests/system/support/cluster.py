@@ -11,9 +11,9 @@ import socket
 import subprocess
 import sys
 
-from commands import Workspace, temporary_directory
-from node import NodeProcess, binary
-from processes import free_ports, poll, wait_for
+from tests.system.support.commands import Workspace, temporary_directory
+from tests.system.support.node import NodeProcess, binary
+from tests.system.support.processes import free_ports, poll, wait_for
 
 # For load generators, which log in many identities from one address.
 LIMITS_FOR_LOAD = {"unauthenticated_per_address": 4096, "verifications_per_address": 2000, "verifications_total": 5000,

@@ -1,7 +1,7 @@
 """Deploys desk_bot.py, and reads its invocations."""
 import pathlib
 
-from processes import wait_for
+from tests.system.support.processes import wait_for
 
 PROGRAM = pathlib.Path(__file__).with_name("desk_bot.py")
 

@@ -11,11 +11,10 @@ import subprocess
 import sys
 import time
 
-from commands import Workspace, binary, temporary_directory
-from processes import Server, free_ports
+from tests.system.support.commands import Workspace, binary, temporary_directory
+from tests.system.support.processes import Server, free_ports
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "tests/system/client"))
 
 
 def make_certificate(directory, days=90):

@@ -5,8 +5,8 @@ import shutil
 import sys
 import tempfile
 
-from cluster import Cluster, wait_for
-from talking import Talking
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.talking import Talking
 
 
 def flip(file, at):

@@ -4,8 +4,8 @@ import shutil
 import subprocess
 import sys
 
-from node import SOURCE
-from visitors import Visited
+from tests.system.support.node import SOURCE
+from tests.system.support.visitors import Visited
 
 DIARY = """
 import signet_bot

@@ -1,9 +1,8 @@
 """Clients for tests that start nodes of their own."""
 import unittest
 
-import node  # noqa: F401  (it says where the client lies)
-from signet_client import envelope, mqtt
-from signet_client.client import ROLES, Client, LoginRefused
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import ROLES, Client, LoginRefused
 
 
 class Visited(unittest.TestCase):

@@ -6,24 +6,23 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 
-from cpp_driver import Driver
-from node import binary
-from signet_client import capnp, envelope
-from signet_client.client import READERS, ROLES, Client
-from signet_client.person import PROBLEMS, Person
+from tests.system.client.signet_client import capnp, envelope
+from tests.system.client.signet_client.client import READERS, ROLES, Client
+from tests.system.client.signet_client.person import PROBLEMS, Person
+from tests.system.support.cpp_driver import Driver
+from tests.system.support.node import binary
 
 # Errors that say no more than: later.
-DELAYS = ("disconnected", "unreachable", "delayed", "not_found", "io", "session_expired")
 # Lives of one client at a time: a busy machine must not look like a node that does not answer.
+from tests.vectors import boxes
+
+DELAYS = ("disconnected", "unreachable", "delayed", "not_found", "io", "session_expired")
 AT_ONCE = 16
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "tests/vectors"))
-import boxes  # noqa: E402
 
 
 class Friend:

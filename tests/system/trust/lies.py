@@ -5,8 +5,8 @@ import os
 import struct
 import time
 
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import IDENTITY, INBOX, METHOD, RECEIPTS, SEAL, SESSION
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import IDENTITY, INBOX, METHOD, RECEIPTS, SEAL, SESSION
 
 YEAR_MS = 365 * 86_400_000
 OWN_IDS = 60_000  # packet identifiers from here on are the liar's

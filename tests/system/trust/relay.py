@@ -13,9 +13,9 @@ import struct
 import threading
 import time
 
-import lies
-from signet_client import capnp, envelope, mqtt
-from signet_client.client import ACK, DESKS, IDENTITY, INBOX, OUTBOX, RECEIPTS, SEAL, SESSION
+from tests.system.client.signet_client import capnp, envelope, mqtt
+from tests.system.client.signet_client.client import ACK, DESKS, IDENTITY, INBOX, OUTBOX, RECEIPTS, SEAL, SESSION
+from tests.system.trust import lies
 
 STEPS_OF_TOPICS = {OUTBOX: "send", SESSION: "request", ACK: "acknowledge", SEAL: "prove"}
 ANSWERS_ON = {

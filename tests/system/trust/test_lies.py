@@ -7,20 +7,17 @@
 import argparse
 import concurrent.futures
 import json
-import pathlib
 import sys
 import time
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "support"))
-from node import Node
+from tests.system.support.node import Node
 
-import clients
-import weakened
-from lies import LIES
-from relay import Relays
-from signet_client import envelope
-from signet_client.client import ROLES, SEAL, Client
+from tests.system.client.signet_client import envelope
+from tests.system.client.signet_client.client import ROLES, SEAL, Client
+from tests.system.trust import clients
+from tests.system.trust import weakened
+from tests.system.trust.lies import LIES
+from tests.system.trust.relay import Relays
 
 # What nodes were once believed: always tried.
 ALWAYS = {

@@ -3,7 +3,7 @@ import pathlib
 import shutil
 import tempfile
 
-from clients import SOURCE, InJavaScript
+from tests.system.trust.clients import SOURCE, InJavaScript
 
 # What is taken out: file, text, what stands there instead; and the lie that finds it out.
 CHECKS = {

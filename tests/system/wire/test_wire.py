@@ -3,22 +3,19 @@
 Raw sockets only: every byte that the node sends is counted.
 """
 import os
-import pathlib
 import random
 import re
 import select
 import socket
 import struct
-import sys
 import threading
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
-from node import Node
-from signet_client import envelope, mqtt
-from signet_client.client import METHOD, Client
-from signet_client.envelope import Identity
+from tests.system.client.signet_client import envelope, mqtt
+from tests.system.client.signet_client.client import METHOD, Client
+from tests.system.client.signet_client.envelope import Identity
+from tests.system.support.node import Node
 
 LIMIT = 512
 PATIENCE = 40  # seconds for anything to end; far above every limit of the node

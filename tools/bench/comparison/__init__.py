@@ -3,4 +3,4 @@ import pathlib
 import sys
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "tests/system/support"))
+sys.path.insert(0, str(SOURCE))

@@ -1,7 +1,7 @@
 """The section `catch-up`: an empty node receives a log of entries with one message each."""
 import time
 
-from processes import wait_for
+from tests.system.support.processes import wait_for
 
 from . import aims
 from .figures import Run, column, median, print_table

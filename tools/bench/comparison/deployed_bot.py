@@ -5,8 +5,8 @@ import pathlib
 import time
 from typing import Any, Callable, Iterator
 
-from cluster import Cluster, wait_for
-from visitors import ROLES, Client, codes, envelope
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.visitors import ROLES, Client, codes, envelope
 
 SETTINGS: dict[str, Any] = {
     "limits": {"identities_loopback": 100_000, "batches_per_second": 1_000_000},

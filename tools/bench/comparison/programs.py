@@ -3,7 +3,7 @@ import pathlib
 import subprocess
 import sys
 
-from commands import binary
+from tests.system.support.commands import binary
 
 from . import SOURCE
 

@@ -3,7 +3,7 @@ import pathlib
 import shutil
 import zipapp
 
-from processes import wait_for
+from tests.system.support.processes import wait_for
 
 from . import SOURCE
 from .asking import SCRIPTS, Load, ask

@@ -13,7 +13,7 @@ import subprocess
 import sys
 import tempfile
 
-from processes import Server, free_ports, wait_for
+from tests.system.support.processes import Server, free_ports, wait_for
 
 from . import SOURCE
 from .asking import SCRIPTS, Load, ask

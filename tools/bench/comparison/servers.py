@@ -6,10 +6,10 @@ import shutil
 import subprocess
 from typing import Any
 
-from cluster import LIMITS_FOR_LOAD, Cluster
-from commands import binary, temporary_directory
-from node import Node
-from processes import Server, free_ports, wait_for
+from tests.system.support.cluster import LIMITS_FOR_LOAD, Cluster
+from tests.system.support.commands import binary, temporary_directory
+from tests.system.support.node import Node
+from tests.system.support.processes import Server, free_ports, wait_for
 
 SIZE = 256
 BATCH = 64

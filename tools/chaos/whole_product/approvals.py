@@ -2,7 +2,7 @@
 import itertools
 import urllib.error
 
-from desk import PROGRAM
+from tests.system.support.desk import PROGRAM
 
 from .environment import Environment
 from .gateway_clients import TEMPORARY_STATUSES, HttpClient, open_directly

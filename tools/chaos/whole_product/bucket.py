@@ -2,19 +2,16 @@
 import collections.abc
 import contextlib
 import os
-import pathlib
 import random
-import sys
 import threading
 import typing
 
-import sandbox
+from tools.chaos import sandbox
 
 from .model import TOKEN, Finding
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "tests/system/bucket"))
-from fake_s3 import Answer, FakeBucket, FakeS3, Request, error  # noqa: E402
-from s3_protocol import KEY_ID, SECRET  # noqa: E402
+from tests.system.bucket.fake_s3 import Answer, FakeBucket, FakeS3, Request, error
+from tests.system.bucket.s3_protocol import KEY_ID, SECRET
 
 NAME, FILES_PREFIX = "product", "site/"
 COPY_KEY_ID = "key-of-the-copy"  # it may write, so that the server sees what a restored copy attempts

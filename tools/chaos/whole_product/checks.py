@@ -6,7 +6,7 @@ import json
 import re
 import time
 
-from chaos_cluster import Node
+from tools.chaos.chaos_cluster import Node
 
 from .bucket_checks import check_bucket
 from .model import TOKEN, Finding

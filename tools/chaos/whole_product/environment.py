@@ -10,7 +10,7 @@ import subprocess
 import time
 import typing
 
-from chaos_cluster import CODES, Cluster, Node, binary
+from tools.chaos.chaos_cluster import CODES, Cluster, Node, binary
 
 from .bucket import Bucket
 from .model import ROOM, TOKEN, Finding, Message, Model

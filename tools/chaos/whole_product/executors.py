@@ -6,7 +6,7 @@ import pathlib
 import random
 import signal
 
-from chaos_cluster import Node
+from tools.chaos.chaos_cluster import Node
 
 from .environment import Environment
 

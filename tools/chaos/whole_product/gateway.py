@@ -5,11 +5,11 @@ import re
 import signal
 import subprocess
 
-import sandbox
-from chaos_cluster import binary
-from forensics import count_marks
-from processes import Server, free_ports, poll
-from wills import leave_will
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import Server, free_ports, poll
+from tests.system.support.wills import leave_will
+from tools.chaos import sandbox
+from tools.chaos.chaos_cluster import binary
 
 from .environment import Environment
 from .gateway_clients import (

@@ -10,7 +10,7 @@ import tempfile
 import threading
 import typing
 
-from chaos_cluster import Node, binary
+from tools.chaos.chaos_cluster import Node, binary
 
 from .model import TOKEN, Finding
 

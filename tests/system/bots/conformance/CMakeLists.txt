@@ -6,9 +6,9 @@ target_link_libraries(world_driver PRIVATE conformer_objects bot_saga_objects si
 
 foreach(environment IN ITEMS InPythonWorld InCppWorld InTypeScriptWorld OnNodeInPython SampleOnNodeInCpp SampleOnNodeInTypeScript
     OnNodeInCpp OnNodeInTypeScript)
-  signet_add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" "${CMAKE_CURRENT_SOURCE_DIR}/test_conformance.py" ${environment})
+  signet_add_test(NAME system_conformance_${environment} COMMAND "${SIGNET_TEST_PYTHON}" -m tests.system.bots.conformance.test_conformance ${environment})
   set_tests_properties(system_conformance_${environment} PROPERTIES LABELS system TIMEOUT 1500 ENVIRONMENT
-    "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BINARY=$<TARGET_FILE:signet>;PYTHONDONTWRITEBYTECODE=1")
+    "SIGNET_BUILD=${PROJECT_BINARY_DIR};SIGNET_BINARY=$<TARGET_FILE:signet>")
 endforeach()
 set_tests_properties(system_conformance_OnNodeInPython system_conformance_OnNodeInCpp system_conformance_OnNodeInTypeScript PROPERTIES COST 140)
 signet_only_in_ci(system_conformance_OnNodeInCpp system_conformance_OnNodeInTypeScript)

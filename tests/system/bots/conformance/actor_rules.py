@@ -1,5 +1,16 @@
 """The rules of actors: tells, calls, tables and deadlines."""
-from scenario import BRIEF, COULD_NOT, GATE, LIST, NOTES, PAY, SAY, TYPED, Scenario, refusal
+from tests.system.bots.conformance.scenario import (
+    BRIEF,
+    COULD_NOT,
+    GATE,
+    LIST,
+    NOTES,
+    PAY,
+    SAY,
+    TYPED,
+    Scenario,
+    refusal,
+)
 
 
 class ActorRules(Scenario):

@@ -1,7 +1,7 @@
 """The rules of questions to a person. The step ["ask_within", MS] asks "Text?" with a timeout and catches a failure."""
 import json
 
-from scenario import CANCELLED, HOUR_MS, LATE, NOTES, RELEASE, SAY, Scenario, refusal
+from tests.system.bots.conformance.scenario import CANCELLED, HOUR_MS, LATE, NOTES, RELEASE, SAY, Scenario, refusal
 
 
 class AskRules(Scenario):

@@ -1,5 +1,5 @@
 """The rules of cancellation."""
-from scenario import (
+from tests.system.bots.conformance.scenario import (
     CANCELLED,
     CATCH,
     GATE,

@@ -1,7 +1,20 @@
 """The rules for a turn that has acted outside of Signet."""
 import json
 
-from scenario import CANCELLED, CATCH, COULD_NOT, GATE, HOUR_MS, LATE, LONG_SLEEP, NOTES, PAY, SAY, SEND, Scenario
+from tests.system.bots.conformance.scenario import (
+    CANCELLED,
+    CATCH,
+    COULD_NOT,
+    GATE,
+    HOUR_MS,
+    LATE,
+    LONG_SLEEP,
+    NOTES,
+    PAY,
+    SAY,
+    SEND,
+    Scenario,
+)
 
 ABORTED = "an operator cancelled this turn"
 BUG = ["only", "1", ["fail", "bug"]]

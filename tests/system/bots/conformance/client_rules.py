@@ -1,13 +1,10 @@
 """The rules for hooks, callbacks, progress and prints, which need a real node and a gateway."""
 import json
-import pathlib
-import sys
 
-from scenario import SAY, SEND, Scenario
+from tests.system.bots.conformance.scenario import SAY, SEND, Scenario
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "gateway"))
-from described_http import Client, EventStream, texts
-from gateway_fixture import Gateway
+from tests.system.gateway.described_http import Client, EventStream, texts
+from tests.system.gateway.gateway_fixture import Gateway
 
 
 class ClientRules(Scenario):

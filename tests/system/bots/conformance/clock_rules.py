@@ -2,7 +2,18 @@
 import datetime
 import json
 
-from scenario import CANCELLED, CATCH, DUE, HOUR_MS, LATE, NOTES, OUTCOMES, SAY, SEND, Scenario
+from tests.system.bots.conformance.scenario import (
+    CANCELLED,
+    CATCH,
+    DUE,
+    HOUR_MS,
+    LATE,
+    NOTES,
+    OUTCOMES,
+    SAY,
+    SEND,
+    Scenario,
+)
 
 
 def time_ms(text):

@@ -1,7 +1,7 @@
 """The rules of what the Python SDK lacks: verifications (C++ and TypeScript), and migrations (C++)."""
 import json
 
-from scenario import SAY, Scenario
+from tests.system.bots.conformance.scenario import SAY, Scenario
 
 
 class VerificationRules(Scenario):

@@ -1,5 +1,5 @@
 """The rules of delayed tells and recurring timers that need no exact clock, and those of reply_to."""
-from scenario import DUE, HOUR_MS, IMPERSONAL, NOTES, PAY, SAY, Scenario
+from tests.system.bots.conformance.scenario import DUE, HOUR_MS, IMPERSONAL, NOTES, PAY, SAY, Scenario
 
 
 class DeliveryRules(Scenario):

@@ -1,5 +1,5 @@
 """The rules of effects and HTTP requests."""
-from scenario import BRIEF, GATE, PAY, SAY, Scenario
+from tests.system.bots.conformance.scenario import BRIEF, GATE, PAY, SAY, Scenario
 
 
 class EffectRules(Scenario):

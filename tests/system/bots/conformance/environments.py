@@ -7,7 +7,6 @@ import pathlib
 import shutil
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -15,17 +14,16 @@ import types
 import unittest.mock
 import urllib.parse
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "support"), str(HERE.parents[3] / "bots/python")]
-import conformer  # noqa: E402
-import saga  # noqa: E402
-import signet_bot  # noqa: E402
-import signet_testing  # noqa: E402
-from node import Node, make_certificate  # noqa: E402
-from signet_client.client import Timeout  # noqa: E402
-from signet_client.files import FILE, File  # noqa: E402
-from visitors import ROLES, Client, codes, envelope  # noqa: E402
+import conformer
+import saga
+import signet_bot
+import signet_testing
+from tests.system.client.signet_client.client import Timeout
+from tests.system.client.signet_client.files import FILE, File
+from tests.system.support.node import Node, make_certificate
+from tests.system.support.visitors import ROLES, Client, codes, envelope
 
+HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(os.environ.get("SIGNET_BUILD", "."), "tests/system/bots/conformance")
 
 

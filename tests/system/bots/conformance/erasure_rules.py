@@ -1,5 +1,5 @@
 """The rules of erasure, and of other inputs that change while a handler waits."""
-from scenario import GATE, IMPERSONAL, LIST, SAY, UNTIL_CANCELLED, Scenario
+from tests.system.bots.conformance.scenario import GATE, IMPERSONAL, LIST, SAY, UNTIL_CANCELLED, Scenario
 
 
 class ErasureRules(Scenario):

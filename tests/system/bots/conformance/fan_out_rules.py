@@ -1,6 +1,6 @@
 """The rules of groups and tells that do not fit one turn."""
-from scenario import CANCELLED, CATCH, LONG_SLEEP, NOTES, SAY, SEND, Scenario
-from step_rules import KEY, run, step
+from tests.system.bots.conformance.scenario import CANCELLED, CATCH, LONG_SLEEP, NOTES, SAY, SEND, Scenario
+from tests.system.bots.conformance.step_rules import KEY, run, step
 
 
 class FanOutRules(Scenario):

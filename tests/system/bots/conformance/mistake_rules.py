@@ -1,5 +1,5 @@
 """The rules for mistakes of a handler: it can catch them, or they fail visibly and repeat nothing."""
-from scenario import NOTES, PAY, SAY, Scenario
+from tests.system.bots.conformance.scenario import NOTES, PAY, SAY, Scenario
 
 
 class MistakeRules(Scenario):

@@ -1,7 +1,17 @@
 """The rules that need the processes and the network of a real node."""
 import json
 
-from scenario import BRIEF, CANCELLED, GATE, NOTES, PAY, SAY, SEND, UNTIL_CANCELLED, Scenario
+from tests.system.bots.conformance.scenario import (
+    BRIEF,
+    CANCELLED,
+    GATE,
+    NOTES,
+    PAY,
+    SAY,
+    SEND,
+    UNTIL_CANCELLED,
+    Scenario,
+)
 
 
 class NodeRules(Scenario):

@@ -1,7 +1,17 @@
 """The rules of queries. An environment gives the reply, "refused: SENTENCE" or "error: ERROR"."""
 import json
 
-from scenario import CATCH, GATE, LIST, NOTES, PAY, SAY, UNTIL_CANCELLED, Scenario, refusal
+from tests.system.bots.conformance.scenario import (
+    CATCH,
+    GATE,
+    LIST,
+    NOTES,
+    PAY,
+    SAY,
+    UNTIL_CANCELLED,
+    Scenario,
+    refusal,
+)
 
 
 class QueryRules(Scenario):

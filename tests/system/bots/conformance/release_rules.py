@@ -1,5 +1,5 @@
 """The rules of redeploys and retries."""
-from scenario import COULD_NOT, GATE, PAY, RELEASE, SAY, Scenario
+from tests.system.bots.conformance.scenario import COULD_NOT, GATE, PAY, RELEASE, SAY, Scenario
 
 
 class ReleaseRules(Scenario):

@@ -1,5 +1,5 @@
 """The order saga, the bot `shop`, which is the same in every language."""
-from scenario import HOUR_MS, Scenario, refusal
+from tests.system.bots.conformance.scenario import HOUR_MS, Scenario, refusal
 
 
 class SagaRules(Scenario):

@@ -1,5 +1,16 @@
 """The rules of signals. Texts are the signals here, and typed mail is the other work of an actor."""
-from scenario import CANCELLED, CATCH, IMPERSONAL, LATE, LONG_SLEEP, OUTCOMES, SAY, SEND, TYPED, Scenario
+from tests.system.bots.conformance.scenario import (
+    CANCELLED,
+    CATCH,
+    IMPERSONAL,
+    LATE,
+    LONG_SLEEP,
+    OUTCOMES,
+    SAY,
+    SEND,
+    TYPED,
+    Scenario,
+)
 
 SIGNAL = ["signal", "text"]
 NEXT = ["one", [SIGNAL], CATCH]

@@ -1,7 +1,7 @@
 """The rules of steps (c.run)."""
 import json
 
-from scenario import (
+from tests.system.bots.conformance.scenario import (
     BRIEF,
     CANCELLED,
     CATCH,

@@ -7,28 +7,28 @@ The default test run checks all rules on a node with the Python SDK, and a sampl
 """
 import unittest
 
-from actor_rules import ActorRules
-from ask_rules import AskRules
-from cancel_rules import CancelRules
-from checkpoint_rules import CheckpointClockRules, CheckpointRules
-from client_rules import ClientRules
-from clock_rules import ClockRules
-from cpp_rules import CppRules, VerificationRules
-from delivery_rules import DeliveryRules
-from effect_rules import EffectRules
-from environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
-from erasure_rules import ErasureRules
-from fan_out_rules import FanOutRules
-from mistake_rules import MistakeRules
-from node_rules import NodeRules
-from query_rules import QueryRules
-from release_rules import ReleaseRules
-from saga_rules import SagaRules
-from signal_rules import SignalRules
-from step_rules import StepClockRules, StepProcessRules, StepRules
-from turn_rules import TurnRules
-from typescript_environments import TypeScriptNode, TypeScriptWorld
-from wait_rules import WaitRules
+from tests.system.bots.conformance.actor_rules import ActorRules
+from tests.system.bots.conformance.ask_rules import AskRules
+from tests.system.bots.conformance.cancel_rules import CancelRules
+from tests.system.bots.conformance.checkpoint_rules import CheckpointClockRules, CheckpointRules
+from tests.system.bots.conformance.client_rules import ClientRules
+from tests.system.bots.conformance.clock_rules import ClockRules
+from tests.system.bots.conformance.cpp_rules import CppRules, VerificationRules
+from tests.system.bots.conformance.delivery_rules import DeliveryRules
+from tests.system.bots.conformance.effect_rules import EffectRules
+from tests.system.bots.conformance.environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
+from tests.system.bots.conformance.erasure_rules import ErasureRules
+from tests.system.bots.conformance.fan_out_rules import FanOutRules
+from tests.system.bots.conformance.mistake_rules import MistakeRules
+from tests.system.bots.conformance.node_rules import NodeRules
+from tests.system.bots.conformance.query_rules import QueryRules
+from tests.system.bots.conformance.release_rules import ReleaseRules
+from tests.system.bots.conformance.saga_rules import SagaRules
+from tests.system.bots.conformance.signal_rules import SignalRules
+from tests.system.bots.conformance.step_rules import StepClockRules, StepProcessRules, StepRules
+from tests.system.bots.conformance.turn_rules import TurnRules
+from tests.system.bots.conformance.typescript_environments import TypeScriptNode, TypeScriptWorld
+from tests.system.bots.conformance.wait_rules import WaitRules
 
 
 class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, AskRules, StepRules, SignalRules, FanOutRules):

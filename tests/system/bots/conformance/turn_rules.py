@@ -2,7 +2,7 @@
 import json
 import secrets
 
-from scenario import GATE, LIST, NOTES, RELEASE, SAY, Scenario, refusal
+from tests.system.bots.conformance.scenario import GATE, LIST, NOTES, RELEASE, SAY, Scenario, refusal
 
 
 class TurnRules(Scenario):

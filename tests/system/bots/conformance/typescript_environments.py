@@ -4,7 +4,7 @@ import functools
 import pathlib
 import subprocess
 
-from environments import HERE, CppWorld, RealNode
+from tests.system.bots.conformance.environments import HERE, CppWorld, RealNode
 
 SDK = HERE.parents[3] / "bots/typescript"
 

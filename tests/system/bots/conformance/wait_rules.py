@@ -1,5 +1,5 @@
 """The rules of groups, sleeps, timeouts and parallel requests."""
-from scenario import (
+from tests.system.bots.conformance.scenario import (
     CANCELLED,
     CATCH,
     COULD_NOT,

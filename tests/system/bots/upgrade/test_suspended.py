@@ -5,15 +5,13 @@ SIGNET_PREVIOUS names a directory with that release's `signet`, into which its S
 import os
 import pathlib
 import subprocess
-import sys
 import unittest
 import unittest.mock
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "support"))
-from cluster import Cluster, wait_for  # noqa: E402
-from operating import Operating  # noqa: E402
+from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.operating import Operating
 
+HERE = pathlib.Path(__file__).resolve().parent
 PYTHON_BANK = """
 import signet_bot
 bot = signet_bot.Bot("python_bank")

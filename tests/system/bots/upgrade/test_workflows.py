@@ -1,16 +1,13 @@
 """Workflows of the previous release wait or fail in an effect during a rolling upgrade, and then finish. See test_suspended.py."""
 import collections
 import os
-import pathlib
 import socketserver
-import sys
 import threading
 import unittest
 import unittest.mock
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
-from cluster import wait_for  # noqa: E402
-from operating import Operating  # noqa: E402
+from tests.system.support.cluster import wait_for
+from tests.system.support.operating import Operating
 
 # In a key, G is a group with a timeout, S a short sleep and R a step. Other letters are effects, and x fails during the upgrade.
 JOBS = ["axSb", "aSxb", "aRGb", "cGx", "dSxG"]

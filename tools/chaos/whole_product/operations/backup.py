@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from chaos_cluster import FAKETIME, Node
+from tools.chaos.chaos_cluster import FAKETIME, Node
 
 from ..model import Finding
 from ..environment import Environment

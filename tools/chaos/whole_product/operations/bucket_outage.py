@@ -2,7 +2,7 @@
 import random
 import time
 
-from chaos_cluster import Node
+from tools.chaos.chaos_cluster import Node
 
 from ..bucket import FAULTS, OUTAGES
 from ..environment import Environment

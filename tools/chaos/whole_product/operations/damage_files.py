@@ -2,7 +2,7 @@
 import contextlib
 import random
 
-import faults
+from tools.chaos import faults
 
 from ..checks import verify
 from ..model import Finding

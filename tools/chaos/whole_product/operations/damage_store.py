@@ -1,7 +1,7 @@
 """Flips bits in the store of a running node, which must heal."""
 import random
 
-import faults
+from tools.chaos import faults
 
 from ..environment import Environment
 from .recover_node import is_possible

@@ -5,8 +5,8 @@ import shutil
 import signal
 import time
 
-import sandbox
-from chaos_cluster import Node
+from tools.chaos import sandbox
+from tools.chaos.chaos_cluster import Node
 
 from ..environment import Environment
 from ..model import Finding

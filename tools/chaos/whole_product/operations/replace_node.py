@@ -2,8 +2,8 @@
 import random
 import shutil
 
-import faults
-import sandbox
+from tools.chaos import faults
+from tools.chaos import sandbox
 
 from ..model import Finding
 from ..environment import Environment

@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from chaos_cluster import Node
+from tools.chaos.chaos_cluster import Node
 
 from ..bucket_checks import note_rolled_back_objects
 from ..model import Finding

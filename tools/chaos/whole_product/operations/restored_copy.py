@@ -4,7 +4,7 @@ import random
 import shutil
 import time
 
-from chaos_cluster import CODES, Cluster, Node
+from tools.chaos.chaos_cluster import CODES, Cluster, Node
 
 from ..bucket import COPY_KEY_ID
 from ..environment import SETTINGS, Environment

@@ -1,0 +1,1 @@
+"""The Python tests, as one package. tests/system/README.md says how to run them."""
