@@ -1,6 +1,7 @@
 #include "actors/retention/reaper.hpp"
 
 #include "actors/supervision/guard.hpp"
+#include "messages/util/test_periods.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/retention/steps.hpp"
 
@@ -12,7 +13,7 @@ using reaper_self = reaper_actor::stateful_pointer<reaper_state>;
 
 constexpr auto idle_rest = 500ms, rest_between_steps = 10ms;
 /// What is over is gathered for so long: each step is a record that stays.
-constexpr std::uint64_t gathered_ms = 3'000;
+constexpr std::uint32_t gathered_ms = 3'000;
 
 void propose_step(reaper_self self, wall_ms until, bool from_reserve) {
   const retention_command step{.what = retention_command::kind::step,
@@ -51,7 +52,8 @@ void with_store(reaper_self self, const std::function<void(const storage::read_t
 
 void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_on) {
   const auto& services = self->state.services;
-  const auto gathered = services.restored->is_closed() ? 1 : gathered_ms;
+  static const std::uint64_t usual_ms = test_period_ms("SIGNET_TEST_RETENTION_STEP_MS", gathered_ms);
+  const auto gathered = services.restored->is_closed() ? 1 : usual_ms;
   const wall_ms until{value(services.clock->sure()) / gathered * gathered};
   if (self->state.now.surely && !searches_on && storage::is_step_due(txn, until))
     return propose_step(self, until, false);

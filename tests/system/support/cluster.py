@@ -3,14 +3,15 @@ use it as it is; tools/chaos/chaos_cluster.py extends it.
 
 The binary is the one that SIGNET_BINARY names (ctest sets it). Nothing here outlives its `with` block.
 """
-import http.client
 import json
 import os
 import shutil
-import socket
 import subprocess
 import sys
 
+from tests.system.client.signet_client.envelope import SigningKey
+from tests.system.support import admin
+from tests.system.support.admin import AdminConnection  # noqa: F401
 from tests.system.support.commands import Workspace, temporary_directory
 from tests.system.support.node import NodeProcess, binary
 from tests.system.support.processes import free_ports, poll, wait_for
@@ -18,17 +19,6 @@ from tests.system.support.processes import free_ports, poll, wait_for
 # For load generators, which log in many identities from one address.
 LIMITS_FOR_LOAD = {"unauthenticated_per_address": 4096, "verifications_per_address": 2000, "verifications_total": 5000,
                    "failed_logins_per_address": 100000, "identities_per_second": 10000}
-
-
-class AdminConnection(http.client.HTTPConnection):
-    def __init__(self, path, timeout=5):
-        super().__init__("signet", timeout=timeout)
-        self.path = str(path)
-
-    def connect(self):
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(self.path)
 
 
 class Member(NodeProcess):
@@ -59,6 +49,15 @@ class Member(NodeProcess):
     def environment(self):
         return self.cluster.environment()
 
+    def make_link_key(self):
+        """Writes the key that a first `signet node init` would generate, so that one `init` is enough to found a cluster."""
+        key, file = SigningKey(), self.data / "keys/link.seed"
+        for directory in self.data, file.parent:
+            directory.mkdir(0o700, exist_ok=True)
+        file.touch(0o600)
+        file.write_text(f"signet-seed-v1 {key.seed.hex()}\n")
+        self.link_key = key.public.hex()
+
     def init(self):
         """`signet node init`; may be called again. Returns what it says."""
         said = json.loads(self.signet("node", "init", "--config", self.conf, "--name", self.name,
@@ -75,14 +74,10 @@ class Member(NodeProcess):
         """JSON of its admin socket, or {} while it does not answer."""
         if not self.running():
             return {}
-        connection = AdminConnection(self.data / "admin.sock", self.status_timeout_s)
         try:
-            connection.request("GET", "/status")
-            return json.loads(connection.getresponse().read())
-        except (OSError, ValueError, http.client.HTTPException):
+            return admin.request(self.data, "/status", timeout=self.status_timeout_s)
+        except admin.AdminError:
             return {}
-        finally:
-            connection.close()
 
     def replica(self):
         return self.status().get("replica") or {}
@@ -96,13 +91,14 @@ class Cluster(Workspace):
     """with Cluster("abc") as cluster: founded by these nodes, and started. cluster["a"] is one of them.
 
     settings: {"sessions": {"idle_s": 20}} and so on, for all. linked: whether nodes listen for other nodes.
+    variables: added to the environment of its nodes and commands.
     The cluster admits anyone unless the settings name another policy.
     """
 
     directory_prefix = "signet-test-"
     default_policy = {"admission": "open"}  # releases before 0.4.0 refuse this key, and are open without it
 
-    def __init__(self, names, settings=None, started=True, linked=True):
+    def __init__(self, names, settings=None, started=True, linked=True, variables=None):
         self.directory = temporary_directory(self.directory_prefix)
         self.conf = self.directory / "cluster.conf"
         self.id = os.urandom(16).hex()
@@ -110,6 +106,10 @@ class Cluster(Workspace):
         self.members = [Member(self, name) for name in names]
         self.started = started
         self.linked = linked
+        self.variables = dict(variables or {})
+
+    def environment(self):
+        return super().environment() | self.variables
 
     def start(self, tries=3):
         """Founds and starts all. A port that was free may be taken by now: then with others, in other directories."""
@@ -189,12 +189,15 @@ class Cluster(Workspace):
         """Keys first, so that the file can name them; then the stores. Returns the last output of each `init`."""
         self.write()
         said = [each.init() for each in nodes]
-        if [each["founded"] for each in said] == [True]:
-            return said  # a node alone needs no keys of others
+        if all(each["founded"] for each in said):
+            return said  # no key was missing
         self.write()
         return [each.init() for each in nodes]
 
     def found(self):
+        if len(self.members) > 1:
+            for each in self.members:
+                each.make_link_key()
         for said in self.initialise(self.members):
             if not said["founded"]:
                 raise RuntimeError(f"not founded: {said}")

@@ -18,9 +18,13 @@ class Desk:
     def listed(self, *filters):
         return self.order("invocation", "list", *filters)[0]["invocations"]
 
+    def invocations(self, **filters):
+        """Like `listed`, but cheap enough for polling."""
+        return self.node.admin("/invocations", "list", **filters)["invocations"]
+
     def wait_for_state(self, actor, state):
         return wait_for(
-            f"{actor} is {state}", lambda: [each for each in self.listed("--state", state) if each["actor"] == actor]
+            f"{actor} is {state}", lambda: [each for each in self.invocations(state=state) if each["actor"] == actor]
         )[0]
 
     def start(self, mode, key=None, state=None, who="alice"):

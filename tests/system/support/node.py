@@ -11,10 +11,13 @@ import subprocess
 import sys
 import time
 
+from tests.system.support import admin
 from tests.system.support.commands import Workspace, binary, temporary_directory
 from tests.system.support.processes import Server, free_ports
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
+# A test hook for the environment of a node: it deletes what has expired twice a second, instead of every 3 s.
+PROMPT_RETENTION = {"SIGNET_TEST_RETENTION_STEP_MS": "500"}
 
 
 def make_certificate(directory, days=90):
@@ -40,6 +43,10 @@ class NodeProcess(Server, Workspace):
     def url(self):
         return "mqtt://%s:%d" % self.address
 
+    def admin(self, path, action, **fields):
+        """Calls an endpoint of messages/admin, for example admin("/bots", "show", bot="echo"), without starting a process."""
+        return admin.call(self.data, path, action, fields)
+
     def log(self, first=1):
         """The entries of `signet log --json`, also while the node runs."""
         done = self.signet("log", self.data, "--json", "--from", first, timeout=600)
@@ -52,6 +59,25 @@ class NodeProcess(Server, Workspace):
             found += entry["events"]
         return [event for event in found if kind is None or event["kind"] == kind]
 
+    def dead_letters(self, bot):
+        """The first 100."""
+        return self.admin("/bots", "dead-letters", bot=bot)
+
+    def bot_stats(self, bot):
+        return self.admin("/bots", "show", bot=bot)
+
+    def bot_log(self, bot):
+        """The entries of `signet bot tail`. There are none until the bot has started on this node."""
+        try:
+            return self.admin("/bots", "tail", bot=bot)["lines"]
+        except admin.AdminError as refusal:
+            if refusal.error != "not_found":
+                raise
+            return []
+
+    def bot_log_text(self, bot):
+        return "".join(each["line"] + "\n" for each in self.bot_log(bot))
+
     def lift_quotas(self, check=True):
         self.signet("member", "quota", "--data", self.data, "--messages-per-day", "unlimited", "--bytes-per-day", "unlimited",
                     check=check)
@@ -61,13 +87,15 @@ class Node(NodeProcess):
     """with Node() as node: node.address is (host, port) for MQTT, node.ws the URL for WebSocket.
 
     settings: {"sessions.idle_s": 20} and so on, given in the environment. echo: with the echo bot.
+    variables: added to the environment as they are.
     """
 
-    def __init__(self, settings=None, echo=False, keep=False):
+    def __init__(self, settings=None, echo=False, keep=False, variables=None):
         self.directory = temporary_directory()
         super().__init__(self.directory / "node.log")
         self.data = self.directory / "data"
         self.settings = settings or {}
+        self.variables = dict(variables or {})
         self.echo = echo
         self.keep = keep
         self.ports = dict(zip(("mqtt", "ws"), free_ports(2)))
@@ -88,7 +116,7 @@ class Node(NodeProcess):
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def environment(self):
-        env = super().environment()
+        env = super().environment() | self.variables
         for key, value in self.settings.items():
             env["SIGNET_" + key.upper().replace(".", "_")] = str(value)
         return env
@@ -130,7 +158,7 @@ class Node(NodeProcess):
         return bytes.fromhex(self.ready["bots"][name])
 
     def status(self):
-        return json.loads(self.signet("status", "--data", self.data, "--json").stdout)
+        return admin.request(self.data, "/status")
 
     def verify(self):
         """`signet verify` on the stopped node: its last line."""

@@ -6,7 +6,9 @@ import sys
 import tempfile
 
 from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.node import PROMPT_RETENTION
 from tests.system.support.talking import Talking
+from tests.system.support.templates import ClusterTemplate, once
 
 
 def flip(file, at):
@@ -27,13 +29,41 @@ def whole_files(node):
 
 class Operating(Talking):
     def found(self, names, prepare=None, **storage):
-        self.cluster = Cluster(names, {"storage": {"free_percent_min": 0, **storage}})
+        """Starts a cluster in which the people have met. All plain clusters of one node are copies of one template."""
+        if names == "a" and not prepare and not storage:
+            return self.operate(self.single_node_template().copy())
+        return self.found_new(names, prepare, **storage)
+
+    def found_new(self, names, prepare=None, **storage):
+        self.cluster = Cluster(names, {"storage": {"free_percent_min": 0, **storage}}, variables=PROMPT_RETENTION)
         if prepare:
             prepare(self.cluster)
-        self.enterContext(self.cluster)
+        self.operate(self.cluster)
+        self.meet()
+        return self.cluster.members
+
+    @once
+    def single_node_template(self):
+        self.found_new("a")
+        return ClusterTemplate(self.cluster)
+
+    def found_with_bot(self, program):
+        """Starts a copy of a single node on which the program is deployed. Returns the output of the deployment."""
+        template, deployed = self.template_with_bot(program)
+        self.operate(template.copy())
+        return deployed
+
+    @once
+    def template_with_bot(self, program):
+        self.found_new("a")
+        (deployed,) = self.order("bot", "deploy", program)
+        return ClusterTemplate(self.cluster), deployed
+
+    def operate(self, cluster):
+        """Starts the cluster, to which all steps then refer."""
+        self.cluster = self.enterContext(cluster)
         self.signet, self.node, self.here = self.cluster.signet, self.cluster["a"], self.cluster.directory
         self.serving(*self.cluster.members)
-        self.meet()
         return self.cluster.members
 
     def serving(self, *nodes):

@@ -4,7 +4,9 @@ import shutil
 import subprocess
 import sys
 
+from tests.system.client.signet_client import capnp, envelope
 from tests.system.support.node import SOURCE
+from tests.system.support.processes import wait_for
 from tests.system.support.visitors import Visited
 
 DIARY = """
@@ -34,11 +36,44 @@ class Talking(Visited):
     def send(self, author, to, *words):
         return self.talk("send", "--as", author, "--to", to, *words)[-1]
 
-    def inbox(self, who):
+    def permalink_of(self, who):
+        """Of an identity in the home of self.node."""
+        version = capnp.decode(envelope.VERSION, (self.node.home / "identities" / who / "v1").read_bytes())
+        return envelope.H("identity", version["body"]).hex()
+
+    def member_entry(self, who):
+        permalink = self.permalink_of(who)
+        return next(each for each in self.node.admin("/roster", "list") if each["who"] == permalink)
+
+    def inbox_size(self, who):
+        """The number of messages that this person has been sent, including deleted ones."""
+        return self.member_entry(who)["inbox_messages"]
+
+    def inbox(self, who, *words):
+        """Reads until nothing has arrived for a second, so it also shows messages that were still on their way."""
         return [
             "gone" if each.get("gone") else each.get("text", each["type"])
-            for each in self.talk("inbox", "--as", who, "--from", 1)
+            for each in self.talk("inbox", "--as", who, "--from", 1, *words)
         ]
+
+    def stored_inbox(self, who):
+        """Reads exactly the messages that self.node has stored by now, which saves the second that `inbox` waits."""
+        size = self.inbox_size(who)
+        return self.inbox(who, "--limit", size, "--wait", 60) if size else []
+
+    def wait_for_messages(self, who, count, timeout=60):
+        wait_for(f"{count} messages for {who}", lambda: self.inbox_size(who) >= count, timeout)
+
+    def wait_for_pruning(self, node=None):
+        """Until retention has swept all that is in the log now, and the snapshot of `node` includes it."""
+        end = self.node.status()["replica"]["applied_index"]
+        self.attach(self.node, topics=()).disconnect()  # so that a later record exists
+
+        def is_pruned():
+            said = (node or self.node).status()
+            return said and min(said["retention"]["folded_up_to"], said["replica"]["beginning_index"]) > end
+
+        wait_for("pruning", is_pruned, 60)
 
     def deploy_diary(self, here):
         self.deploy_python(here, "diary", DIARY)
