@@ -17,18 +17,18 @@ endfunction()
 # kill -9 under load; tests/system/kill/run --cycles 100 is the long form.
 signet_python_test(chaos check 60)
 signet_python_test(chaos harness 60)
-# A slice of a campaign: real nodes in namespaces of their own, killed, cut off, with a full disk and a wrong clock.
+# Real nodes in namespaces of their own, killed, cut off, with a full disk and a wrong clock. Each fault runs once.
+set(histories "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --workloads histories --nodes 3 --people 2)
 if(NOT SIGNET_SANITIZE)
-  signet_system_test(chaos 600 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 16 --seed 1 --retention 3s --records 10s
-    --people 2 --quiet --faults kills isolate_leader split_leader_in_minority pause full_disk clock_step lost_disk
-    rolled_back_disk diverge)
+  signet_system_test(chaos 600 COMMAND ${histories} --seed 1 --retention on --rounds 14 --operations
+    kill:one kill:leader kill:minority kill:majority kill:all kill:storm partition:isolate_leader partition:split_leader_in_minority
+    pause full_disk clock_jump:cluster_time recover_node:lost fence:rolled_back fence:diverged)
   # It starts first. Later, two slots are seldom free at once, and it would run alone at the end.
   set_tests_properties(system_chaos PROPERTIES PROCESSORS 2 COST 2000)
   set_property(TEST system_chaos APPEND PROPERTY ENVIRONMENT "SIGNET_SPOIL=$<TARGET_FILE:chaos_spoil>")
 endif()
-# Bits flip in the stores of running nodes, which heal by themselves. The long form: --cycles 70.
-signet_system_test(healing 240 COMMAND "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/run" --cycles 4 --seed 5 --people 2
-  --quiet --faults flipped_bits)
+# Bits flip in the stores of running nodes, which heal by themselves. The long form: --rounds 70.
+signet_system_test(healing 240 COMMAND ${histories} --seed 5 --retention off --rounds 4 --operations damage_store)
 # For tools/chaos: spoils the store of a stopped node in a way that only its peers can notice.
 add_executable(chaos_spoil chaos/spoil.cpp)
 target_link_libraries(chaos_spoil PRIVATE signet_storage signet_flags)
@@ -128,9 +128,9 @@ set_tests_properties(system_stale_restore system_stale_keys PROPERTIES FIXTURES_
 if(NOT SIGNET_SANITIZE)
   set(product "${SIGNET_TEST_PYTHON}" "${PROJECT_SOURCE_DIR}/tools/chaos/product" --nodes 3 --all-workloads --storage disk)
   # This seed draws the operations in the order in which they are listed.
-  signet_system_test(product 900 COMMAND ${product} --seed 3 --rounds 4 --operations backup erase_person restore replace_node)
+  signet_system_test(product 900 COMMAND ${product} --seed 3 --rounds 4 --operations backup erase_person restore replace_node:alive)
   signet_system_test(product_longer 900 COMMAND ${product} --seed 1 --rounds 8
-    --operations backup restore erase_person retention replace_node pause partition unsend)
+    --operations backup restore erase_person retention replace_node:alive pause partition:isolate_leader unsend)
   set_tests_properties(system_product system_product_longer PROPERTIES FIXTURES_REQUIRED javascript_packages COST 120)
   signet_only_in_full_run(system_product_longer)
 endif()

@@ -1,5 +1,7 @@
 """Extends the cluster of tests/system/support for fault injection: each node has a host (sandbox.py), a disk, a clock and a
 configuration file of its own, and a history records what happens to it."""
+import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -65,9 +67,21 @@ class Node(harness.Member):
         self.copy_store(other.data)
         text = self.conf.read_text().replace(str(self.data), str(other.data)).replace(self.host.address,
                                                                                      other.host.address)
+        for peer in self.cluster.nodes:     # its host has no proxy
+            text = text.replace(f'"{self.cluster.dialled_address(self, peer)}"', f'"{peer.link_address}"')
         other.conf.write_text(text)
         other.node_key, other.link_key = self.node_key, self.link_key
         return other
+
+    def discard(self):
+        """Ends its process, its host and its disk."""
+        if self.running():
+            self.process.kill()
+            self.exited([-signal.SIGKILL])
+        self.host.close()
+        if self.cluster.disk_mib:
+            subprocess.run(["umount", "-l", self.disk], check=True)
+        shutil.rmtree(self.directory)
 
     # --- its process
 
@@ -118,6 +132,14 @@ class Node(harness.Member):
                                        state=found.get("state_hash"))
         return found
 
+    def ask(self, path, request):
+        """The answer of its admin API, or None if it refuses or does not answer."""
+        connection = harness.AdminConnection(self.data / "admin.sock", 30)
+        with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
+            connection.request("POST", path, json.dumps(request))
+            answer = connection.getresponse()
+            return json.loads(answer.read()) if answer.status == 200 else None
+
     def usage(self, entries):
         """Memory, descriptors, disk, with the limits that the checker holds against them."""
         rss = self.resident_bytes("VmRSS")
@@ -128,34 +150,28 @@ class Node(harness.Member):
 
 
 class Cluster(harness.Cluster):
-    """with Cluster(3) as cluster: founded and started.
+    """with Cluster(3, settings) as cluster: founded and started.
 
     disk_mib: each node's data on a file system of its own of that size; 0: a plain directory. fake_clocks: nodes run
-    under libfaketime, so that their wall clocks can be stepped. healing: they look for damage all the time, and replace a
-    damaged store however often it happens. proxy_seed: nodes dial each other through proxies of
+    under libfaketime, so that their wall clocks can be stepped. proxy_seed: nodes dial each other through proxies of
     ours; None: directly. linked: whether nodes have links; as a rule when there are several.
     """
 
     directory_prefix = "signet-chaos-"
 
-    def __init__(self, count, settings=None, disk_mib=0, fake_clocks=False, echo=True, proxy_seed=None,
-                 linked=None, healing=False):
+    def __init__(self, count, settings, disk_mib=0, fake_clocks=False, echo=True, proxy_seed=None, linked=None):
         super().__init__("", linked=count > 1 if linked is None else linked)
         self.history_folder = self.directory / "history"
         self.history_folder.mkdir()
         self.history = History(self.history_folder / "driver.history.jsonl")
         self.disk_mib = disk_mib if sandbox.has_namespaces() else 0
         self.fake_clocks = fake_clocks
-        self.settings = {
-            "node": {"echo_bot": echo}, "limits": harness.LIMITS_FOR_LOAD,
-            "storage": {"free_bytes_min": 16 << 20, "map_bytes": 16 << 30,
-                        **({"repair_min_interval_s": 1, "scrub_interval_s": 1} if healing else {})}, **(settings or {})}
+        self.settings = {"node": {"echo_bot": echo}, "limits": harness.LIMITS_FOR_LOAD, **settings}
         self.nodes = self.members      # one list with two names
         self.made = 0                  # nodes, gone ones too
         self.links = Links(proxy_seed) if proxy_seed is not None else None
         self.held_before = 0
         self.silent = set()            # nodes whose word about their state is not recorded
-        self.expected = {}             # node -> exit codes that the fault in course explains
         self.dumped = {}               # node -> newest applied index in a dump
         self.dumps = 0
         try:
@@ -198,14 +214,8 @@ class Cluster(harness.Cluster):
 
     def forget(self, node):
         """The node is gone for good."""
-        if node.running():
-            node.process.kill()
-            node.exited([-signal.SIGKILL])
         self.nodes.remove(node)
-        node.host.close()
-        if self.disk_mib:
-            subprocess.run(["umount", "-l", node.disk], check=True)
-        shutil.rmtree(node.directory)
+        node.discard()
         self.write()
 
     # --- the network between nodes
@@ -215,19 +225,22 @@ class Cluster(harness.Cluster):
         if sandbox.has_namespaces():
             target.host.drop_from(source.host.address)
         else:
+            self.held_before = self.links.count("held")
             self.links.set(source, target, {"hold": True})
 
+    def stopped(self):
+        """How many packets, or pieces of a stream, the present cuts have stopped."""
+        if sandbox.has_namespaces():
+            return sum(node.host.dropped() for node in self.nodes)
+        return self.links.count("held") - self.held_before
+
     def heal(self):
-        """Ends all cuts. Returns how many packets, or pieces of a stream, they stopped."""
-        if not sandbox.has_namespaces():
-            stopped = self.links.count("held")
+        """Ends all cuts."""
+        if sandbox.has_namespaces():
+            for node in self.nodes:
+                node.host.pass_all()
+        else:
             self.links.pass_all()
-            stopped, self.held_before = stopped - self.held_before, stopped
-            return stopped
-        stopped = sum(node.host.dropped() for node in self.nodes)
-        for node in self.nodes:
-            node.host.pass_all()
-        return stopped
 
     # --- what holds of all
 
@@ -235,12 +248,10 @@ class Cluster(harness.Cluster):
         """For clients: where the nodes are, and their keys."""
         return [{"name": node.name, "address": list(node.address), "node_key": node.node_key} for node in self.nodes]
 
-    def watch_exits(self):
-        """Records nodes that ended by themselves. Returns their names."""
-        gone = [node for node in self.nodes if node.process is not None and node.process.poll() is not None]
-        for node in gone:
-            node.exited(self.expected.get(node.name, []))
-        return [node.name for node in gone]
+    def note_new_store(self, node):
+        """The store of this node was replaced on purpose, so its applied index may go back."""
+        self.history.write("reset", node=node.name)
+        self.dumped.pop(node.name, None)
 
     def dump(self):
         """Of every node, the newest entries it holds."""

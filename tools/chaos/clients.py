@@ -6,6 +6,7 @@ import pathlib
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 from tests.system.client.signet_client import capnp, envelope, mqtt
@@ -28,6 +29,11 @@ def introduce(person, node, timeout=60):
         except (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError):
             return False
     wait_for("the first login of an identity", known, timeout)
+
+
+def secrets_of(person):
+    return {"permalink": person.permalink.hex(), "version": person.versions[0].hex(),
+            "devices": [key.seed.hex() for key in person.devices]}
 
 
 class Tail:
@@ -55,41 +61,66 @@ class Load:
     """
 
     def __init__(self, nodes, cluster, bot, folder, count, seed, pause_s=0, patience_s=30):
-        self.folder = folder
+        self.nodes, self.cluster, self.folder = nodes, cluster, folder
+        self.seed, self.pause_s, self.patience_s = seed, pause_s, patience_s
         self.processes = []
         self.answered = 0
-        self.people = people = [envelope.Identity(devices=2, profile=f"load {i}".encode()) for i in range(count)]
-        for i, person in enumerate(people):  # published before anybody writes to them
-            introduce(person, nodes[i % len(nodes)])
-        everybody = [person.permalink.hex() for person in people]
-        self.seen = dict.fromkeys(everybody, 0)  # who reads -> newest position that the reader has got
-        self.tails = {}
-        for i, person in enumerate(people):
-            for role in ("author", "reader"):
-                name = f"{role}-{i}"
-                first = (i + (role == "reader")) % len(nodes)
-                spec = {"role": role, "name": name, "nodes": nodes[first:] + nodes[:first], "cluster": cluster.hex(),
-                        "nodes_file": str(folder / "nodes.json"), "seed": seed * 1000 + 2 * i + (role == "reader"), "pause_s": pause_s, "patience_s": patience_s,
-                        "recipients": everybody + ([bot] if bot else []),
-                        "history": str(folder / f"{name}.history.jsonl"),
-                        "identity": {"permalink": person.permalink.hex(), "version": person.versions[0].hex(),
-                                     "devices": [key.seed.hex() for key in person.devices]}}
-                path = folder / f"{name}.json"
-                path.touch(0o600)
-                path.write_text(json.dumps(spec))
-                self.tails[name] = Tail(folder / f"{name}.history.jsonl")
-                log = open(folder / f"{name}.log", "wb")
-                self.processes.append((role, name, subprocess.Popen(
-                    [sys.executable, "-m", "tools.chaos.load", path], cwd=HERE.parents[1], stdout=log, stderr=log, stdin=subprocess.DEVNULL)))
+        self.seen = {}                       # who reads -> newest position that the reader has got
+        self.tails = []
+        self.looking = threading.Lock()
+        self.people = [envelope.Identity(devices=2, profile=f"load {i}".encode()) for i in range(count)]
+        for i, person in enumerate(self.people):  # published before anybody writes to them
+            self.introduce(person, i)
+        recipients = list(self.seen) + ([bot] if bot else [])
+        for i, person in enumerate(self.people):
+            self.start("author", f"author-{i}", person, i, recipients)
+            self.start("reader", f"reader-{i}", person, i + 1)
+
+    def move_to(self, nodes):
+        """Tells the clients where the nodes are now."""
+        if nodes != self.nodes:
+            self.nodes = nodes
+            (self.folder / "nodes.new").write_text(json.dumps(nodes))
+            (self.folder / "nodes.new").rename(self.folder / "nodes.json")
+
+    def introduce(self, person, first):
+        """Publishes somebody who will read, at the node with this number."""
+        introduce(person, self.nodes[first % len(self.nodes)])
+        self.seen[person.permalink.hex()] = 0
+
+    def spec(self, name, person, first, recipients):
+        first %= len(self.nodes)
+        return {"name": name, "nodes": self.nodes[first:] + self.nodes[:first], "cluster": self.cluster.hex(),
+                "nodes_file": str(self.folder / "nodes.json"), "seed": self.seed * 1000 + len(self.processes),
+                "pause_s": self.pause_s, "patience_s": self.patience_s, "recipients": recipients,
+                "identity": secrets_of(person)}
+
+    def start(self, role, name, person, first, recipients=()):
+        self.spawn(role, name, "load", self.spec(name, person, first, recipients))
+
+    def spawn(self, role, name, module, spec):
+        history, path = self.folder / f"{name}.history.jsonl", self.folder / f"{name}.json"
+        path.touch(0o600)
+        path.write_text(json.dumps({**spec, "role": role, "history": str(history)}))
+        self.tails.append(Tail(history))
+        with open(self.folder / f"{name}.log", "wb") as log:
+            process = subprocess.Popen([sys.executable, "-m", f"tools.chaos.{module}", path], cwd=HERE.parents[1],
+                                       stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        self.processes.append((role, name, process))
+        return process
 
     def look(self):
-        for tail in self.tails.values():
-            for line in tail.lines():
+        with self.looking:
+            for line in (line for tail in self.tails for line in tail.lines()):
                 if line["kind"] == "puback" and line["code"] == 0:
                     self.answered += 1
                 elif line["kind"] == "delivery":
                     who = line["recipient"]
                     self.seen[who] = max(self.seen.get(who, 0), line["messages"][-1]["position"])
+
+    def position(self, person):
+        self.look()
+        return self.seen[person.permalink.hex()]
 
     def acknowledge_as_authors(self, address):
         """Nothing counts as read while the device that only writes has not said so."""
@@ -148,42 +179,38 @@ class Canary:
     def __init__(self, nodes, cluster, folder):
         self.nodes, self.cluster = nodes, cluster
         self.history = load.History(folder / "canary.history.jsonl")
+        self.nodes_file = folder / "nodes.json"
         self.authors = {}
         self.refused = {}        # node -> how its last refusal was worded, or None
 
+    def new_author(self, name, nodes, recipient=None):
+        identity = envelope.Identity()
+        self.authors[name] = load.Author({
+            "name": f"canary-{name[:20]}", "seed": 0, "patience_s": 3, "pause_s": 0, "cluster": self.cluster.hex(),
+            "nodes": [{"name": node.name, "address": node.address, "node_key": node.node_key} for node in nodes],
+            "recipients": [recipient or identity.permalink.hex()], "identity": secrets_of(identity)}, self.history)
+        return self.authors[name]
+
     def author(self, node):
-        if node.name not in self.authors:
-            identity = envelope.Identity()
-            spec = {"name": f"canary-{node.name}", "seed": 0, "patience_s": 3, "pause_s": 0,
-                    "cluster": self.cluster.hex(),
-                    "nodes": [{"name": node.name, "address": node.address, "node_key": node.node_key}],
-                    "recipients": [identity.permalink.hex()],
-                    "identity": {"permalink": identity.permalink.hex(), "version": identity.versions[0].hex(),
-                                 "devices": [key.seed.hex() for key in identity.devices]}}
-            self.authors[node.name] = load.Author(spec, self.history)
-        return self.authors[node.name]
+        return self.authors.get(node.name) or self.new_author(node.name, [node])
 
     def to(self, recipient):
         """An author who writes to somebody else, through any node. recipient: permalink in hex."""
-        identity = envelope.Identity()
-        author = load.Author({"name": "to", "seed": 0, "patience_s": 3, "pause_s": 0, "cluster": self.cluster.hex(),
-                              "nodes": [{"name": node.name, "address": node.address, "node_key": node.node_key} for node in self.nodes()],
-                              "recipients": [recipient],
-                              "identity": {"permalink": identity.permalink.hex(), "version": identity.versions[0].hex(),
-                                           "devices": [key.seed.hex() for key in identity.devices]}}, self.history)
-        self.authors["to " + recipient] = author
+        author = self.new_author("to " + recipient, self.nodes(), recipient)
+        author.nodes_file = self.nodes_file
         return author
 
     def write(self, node, timeout=3):
         """One message through this node, or the one that is still unanswered. Returns the log index, or None."""
         return self.send(self.author(node), node.name, timeout)
 
-    def send(self, author, name, timeout=3):
+    def send(self, author, name, timeout=3, count=1):
         author.patience = timeout
         try:
             fresh = None
             if not author.waiting:
-                fresh = envelope.Batch(author.key, [next(iter(author.lanes.values())).next(author.content())])
+                (lane,) = author.lanes.values()
+                fresh = envelope.Batch(author.key, [lane.next(author.content()) for _ in range(count)])
                 author.waiting[fresh.root] = (fresh, True)
             if author.connection is None:
                 author.flight.clear()

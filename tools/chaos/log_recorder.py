@@ -18,13 +18,14 @@ class LogRecorder:
         threading.Thread(target=self.follow, daemon=True).start()
 
     def follow(self) -> None:
-        while not self.stopped.wait(0.5):
-            for node in self.cluster.nodes:
-                with contextlib.suppress(
-                    AttributeError, OSError, ValueError, subprocess.SubprocessError
-                ):  # it is being killed, or damaged
-                    if node.running():
-                        self.read(node)
+        while not self.stopped.wait(1):
+            # A node may be killed, damaged or removed at any moment.
+            with contextlib.suppress(AttributeError, OSError, ValueError, subprocess.SubprocessError):
+                self.read(max(self.cluster.running(), key=self.applied_at))
+
+    def applied_at(self, node: Any) -> int:
+        """Node.replica would also write to the history, out of order with the main thread."""
+        return 0 if node.name in self.cluster.silent else node.status().get("replica", {}).get("applied_index", 0)
 
     def read(self, node: Any) -> None:
         with self.lock:

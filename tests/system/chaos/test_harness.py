@@ -1,5 +1,4 @@
 """Tests of the chaos harness itself, without nodes: what faults do to the network, what can be drawn, what is read."""
-import csv
 import itertools
 import json
 import os
@@ -12,12 +11,16 @@ import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
-from tools.chaos import campaign
 from tools.chaos import clients
-from tools.chaos import faults
 from tools.chaos import links
 from tools.chaos import sandbox
+from tools.chaos.whole_product import schedule
+from tools.chaos.whole_product.environment import Environment
+from tools.chaos.whole_product.model import Finding
+from tools.chaos.whole_product.operations import partition
+from tools.chaos.whole_product.setup import Setup
 
 CHAOS = pathlib.Path(__file__).resolve().parents[3] / "tools/chaos"
 
@@ -27,85 +30,76 @@ class FakeNode:
         self.name = "abcdefg"[number]
 
 
-class FakeRun:
-    """A campaign and its cluster in one, as far as partitions know them."""
-
-    def __init__(self, count, leader):
-        self.cluster = self
-        self.nodes = [FakeNode(i) for i in range(count)]
-        self.led_by = self.nodes[leader]
-        self.in_force = set()       # (from, to) by name
-
-    def find_leader(self, timeout):
-        return self.led_by
-
-    def cut(self, source, target):
-        self.in_force.add((source.name, target.name))
-
-    def heal(self):
-        healed, self.in_force = len(self.in_force), set()
-        return healed
+def plan(variant, count, seed):
+    """(nodes, leader, cuts, minority), all by name."""
+    nodes = list("abcde"[:count])
+    leader = nodes[seed % count]
+    cut = partition.plan(variant, leader, [node for node in nodes if node != leader], random.Random(seed))
+    return nodes, leader, set(cut.pairs), cut.minority
 
 
-def play(name, run, seed):
-    """(seconds, the cuts while the fault held, what it measured)"""
-    course = faults.ALL[name](run, random.Random(seed))
-    hold = next(course)
-    during = set(run.in_force)
-    try:
-        next(course)
-    except StopIteration as ended:
-        return hold, during, ended.value
-    raise AssertionError("held twice")
+def environment_without_nodes(count, operations):
+    cluster = mock.Mock(nodes=[FakeNode(i) for i in range(count)])
+    cluster.find_leader.return_value = cluster.nodes[0]
+    with mock.patch.object(Setup, "start_cluster", return_value=mock.MagicMock()):
+        env = Environment(Setup(1, count, ["histories"], operations))
+    env.cluster = cluster
+    return env
 
 
 class Partitions(unittest.TestCase):
-    def each(self, *names):
-        for name, count, seed in itertools.product(names or faults.PARTITIONS, (3, 5), range(10)):
-            run = FakeRun(count, seed % count)
-            with self.subTest(name, count=count, seed=seed):
-                yield (run, *play(name, run, seed))
+    def each(self, *variants):
+        for variant, count, seed in itertools.product(variants or partition.VARIANTS, (3, 5), range(10)):
+            with self.subTest(variant, count=count, seed=seed):
+                yield plan(variant, count, seed)
 
-    def test_each_cuts_something_measures_it_and_heals_it(self):
-        for run, hold, during, found in self.each():
-            self.assertGreater(len(during), 0)
-            self.assertGreater(hold, 0.3)
-            self.assertGreaterEqual(found["effect"]["value"], found["effect"]["least"])
-            self.assertEqual(run.in_force, set())
+    def test_each_cuts_something(self):
+        for _, _, cuts, _ in self.each():
+            self.assertGreater(len(cuts), 0)
+
+    def test_a_partition_is_measured_and_healed(self):
+        env = environment_without_nodes(3, [])
+        env.cluster.stopped.return_value = 7
+        with mock.patch.multiple(partition, unfinished_turns=mock.MagicMock(), occasional_kill=mock.MagicMock()), \
+                mock.patch("time.sleep") as sleep:
+            partition.run(env, random.Random(0), "isolate_leader")
+        self.assertGreater(sleep.call_args[0][0], 0.3)
+        self.assertEqual([call[0] for call in env.cluster.method_calls],
+                         ["find_leader", *["cut"] * 4, "stopped", "history.write", "heal"])
+        recorded = env.cluster.history.write.call_args.kwargs
+        self.assertEqual((recorded["effect"]["value"], recorded["minority"]), (7, ["a"]))
 
     def test_a_minority_is_one_that_reaches_no_majority(self):
-        for run, _, during, found in self.each():
-            for name in found["minority"]:
-                with_it = [n.name for n in run.nodes if n.name != name and (name, n.name) not in during
-                           and (n.name, name) not in during]
-                self.assertLess(1 + len(with_it), len(run.nodes) // 2 + 1)
+        for nodes, _, cuts, minority in self.each():
+            for name in minority:
+                with_it = [n for n in nodes if n != name and (name, n) not in cuts and (n, name) not in cuts]
+                self.assertLess(1 + len(with_it), len(nodes) // 2 + 1)
 
     def test_leaders_are_cut_off_or_kept_as_the_name_says(self):
-        for run, _, during, found in self.each("isolate_leader", "split_leader_in_minority"):
-            self.assertIn(run.led_by.name, found["minority"])
-        for run, _, during, found in self.each("isolate_follower", "split_leader_in_majority"):
-            self.assertNotIn(run.led_by.name, found["minority"])
-            self.assertTrue(found["minority"])
+        for _, leader, _, minority in self.each("isolate_leader", "split_leader_in_minority"):
+            self.assertIn(leader, minority)
+        for _, leader, _, minority in self.each("isolate_follower", "split_leader_in_majority"):
+            self.assertNotIn(leader, minority)
+            self.assertTrue(minority)
 
     def test_one_way_cuts_are_one_way(self):
-        for run, _, during, _ in self.each("leader_hears_nobody", "nobody_hears_leader", "follower_hears_nobody",
-                                           "nobody_hears_follower"):
-            self.assertFalse({(b, a) for a, b in during} & during)
+        for _, _, cuts, _ in self.each("leader_hears_nobody", "nobody_hears_leader", "follower_hears_nobody",
+                                       "nobody_hears_follower"):
+            self.assertFalse({(b, a) for a, b in cuts} & cuts)
 
     def test_over_a_bridge_everybody_is_reached(self):
-        for run, _, during, _ in self.each("bridge_over_leader", "bridge_over_follower"):
-            untouched = {n.name for n in run.nodes} - {name for pair in during for name in pair}
-            self.assertEqual(len(untouched), 1)
+        for nodes, _, cuts, _ in self.each("bridge_over_leader", "bridge_over_follower"):
+            self.assertEqual(len(set(nodes) - {name for pair in cuts for name in pair}), 1)
 
     def test_in_a_ring_everybody_is_heard_by_somebody(self):
-        for run, _, during, _ in self.each("ring"):
-            for node in run.nodes:
-                heard = [n for n in run.nodes if n is not node and (node.name, n.name) not in during]
-                self.assertEqual(len(heard), 1 if len(run.nodes) == 3 else 2)
+        for nodes, _, cuts, _ in self.each("ring"):
+            for node in nodes:
+                heard = [n for n in nodes if n != node and (node, n) not in cuts]
+                self.assertEqual(len(heard), 1 if len(nodes) == 3 else 2)
 
     def test_the_same_seed_draws_the_same(self):
-        for name in faults.PARTITIONS:
-            self.assertEqual(play(name, FakeRun(5, 2), 4)[:2], play(name, FakeRun(5, 2), 4)[:2])
+        for variant in partition.VARIANTS:
+            self.assertEqual(plan(variant, 5, 4), plan(variant, 5, 4))
 
 
 class Proxy(unittest.TestCase):
@@ -206,29 +200,35 @@ class Proxy(unittest.TestCase):
         self.assertGreater(self.links.count("resets"), 0)
 
 
-class Campaign(unittest.TestCase):
-    def test_what_is_lacking_is_named_and_not_drawn(self):
-        names, lacking = campaign.offered(1, ["all"], True)
-        self.assertIn("isolate_leader", lacking)
-        self.assertIn("cluster", lacking["isolate_leader"])
-        self.assertIn("kill_one", names)
-        self.assertFalse(set(names) & set(lacking))
-        self.assertEqual(set(names) | set(lacking), set(faults.ALL))
+class Schedule(unittest.TestCase):
+    def draw(self, count, operations, rounds):
+        drawing = schedule.Schedule(environment_without_nodes(count, operations))
+        for _ in range(rounds):
+            drawing.executed.append(drawing.next_operation())
+        return sorted(drawing.executed)
 
-    def test_an_unknown_fault_is_an_error(self):
+    def test_what_is_impossible_is_not_drawn(self):
+        self.assertEqual(self.draw(1, ["partition", "kill"], 4), ["kill:one"] * 2 + ["kill:storm"] * 2)
         with self.assertRaises(SystemExit):
-            campaign.offered(3, ["earthquake"], True)
+            self.draw(3, ["recover_node:two_lost"], 1)
 
-    def test_the_ledger_gets_a_line_for_each_run(self):
-        with tempfile.TemporaryDirectory() as folder:
-            path = pathlib.Path(folder) / "evidence/ledger.csv"
-            campaign.add_to_ledger("chaos", "7", 40, 0, "kill_one 3, pause 1", 2.5, path)
-            campaign.add_to_ledger("chaos", "8", 40, 1, "", 2.5, path)
-            with open(path, newline="") as file:
-                rows = list(csv.DictReader(file))
-        self.assertEqual([row["seeds"] for row in rows], ["7", "8"])
-        self.assertEqual(rows[0]["faults with effect"], "kill_one 3, pause 1")
-        self.assertEqual(rows[1]["failures"], "1")
+    def test_every_variant_runs_before_one_is_repeated(self):
+        self.assertEqual(self.draw(3, ["partition"], 12), sorted(schedule.variants_of("partition")))
+
+    def test_every_operation_has_a_workload(self):
+        histories = schedule.WORKLOADS["histories"]
+        self.assertLessEqual({*histories.SHARED_OPERATIONS, *histories.OWN_OPERATIONS}, set(schedule.OPERATIONS))
+        for operation, expected in ("kill:all", [True, True]), ("restore", [False, True]), ("fence", [True, False]):
+            self.assertEqual([schedule.is_pair(name, operation) for name in ("histories", "plain")], expected)
+
+    def test_a_fault_without_an_effect_is_a_finding(self):
+        with self.assertRaisesRegex(Finding, "fault-without-effect"):
+            environment_without_nodes(3, []).show_effect("packets dropped", 0)
+
+    def test_an_unknown_operation_is_an_error(self):
+        done = subprocess.run([sys.executable, CHAOS / "product", "--operations", "kill:nobody"], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("kill:majority", done.stderr)
 
 
 class Histories(unittest.TestCase):

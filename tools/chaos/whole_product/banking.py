@@ -44,8 +44,7 @@ class Bank:
 
     def dead_letters(self) -> list[Json]:
         """Those that a handler has caused. The others report a late answer, and are dropped."""
-        done = self.env.try_command("bot", "dead-letters", "bank")
-        dead_letters: list[Json] = json.loads(done.stdout) if done.returncode == 0 else []
+        dead_letters = self.env.dead_letters("bank")
         for letter in dead_letters:
             if "after the caller's deadline" in letter["error"]:
                 self.env.try_command("bot", "drop", "bank", letter["letter"])

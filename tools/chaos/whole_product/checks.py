@@ -10,7 +10,7 @@ from tools.chaos.chaos_cluster import Node
 
 from .bucket_checks import check_bucket
 from .model import TOKEN, Finding
-from .people import CommandLine, json_lines
+from .people import CommandLine
 from .environment import TIMEOUT_S, Environment
 
 
@@ -86,11 +86,7 @@ def check_stores(env: Environment) -> None:
 
 
 def check_quota(env: Environment) -> None:
-    listed = {
-        each["who"]: each["waiting_bytes"]
-        for each in json_lines(env.try_command("member", "list").stdout)
-        if "who" in each
-    }
+    listed = {each["who"]: each["waiting_bytes"] for each in env.ask_admin("/roster", "list")}
     least, most = env.model.waiting_bytes(env.offline_reader.name)
     if not least <= listed.get(env.offline_reader.permalink, -1) <= most:
         raise Finding(

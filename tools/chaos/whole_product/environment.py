@@ -10,49 +10,52 @@ import subprocess
 import time
 import typing
 
-from tools.chaos.chaos_cluster import CODES, Cluster, Node, binary
+from tests.system.support.processes import poll
+from tools.chaos.chaos_cluster import CODES, Node, binary
 
 from .bucket import Bucket
 from .model import ROOM, TOKEN, Finding, Message, Model
 from .people import App, CommandLine, Json, Person, json_lines
+from .recorded_load import RecordedLoad
+from .setup import Setup
 
 T = typing.TypeVar("T")
 P = typing.TypeVar("P", bound=Person)
 TIMEOUT_S = 60
-SETTINGS = {
-    "storage": {"free_bytes_min": 16 << 20, "map_bytes": 4 << 30, "repair_min_interval_s": 1, "scrub_interval_s": 4}
-}
+# The time in which a cluster under the recorded load must recover, normally and if a node needs the whole log.
+RECOVERY_S, TRANSFER_S = 10, 60
 
 
 class Environment:
-    def __init__(self, seed: int, nodes: int, newer: str | None, uses_bucket: bool) -> None:
-        """`newer`: the program to upgrade to; until then SIGNET_BINARY is an older release."""
-        self.rng = random.Random(seed)
-        self.newer = newer
+    def __init__(self, setup: Setup) -> None:
+        self.setup = setup
+        self.rng = random.Random(setup.seed)
+        self.newer = setup.newer  # until the upgrade
         self.model = Model()
         self.findings: list[Finding] = []
         self.state: dict[str, typing.Any] = {}  # of workloads and operations, by their names
         self.counts: collections.Counter[str] = collections.Counter()  # for the report of the seed
+        self.summary: list[str] = []  # further lines of that report
         self.cleanup = contextlib.ExitStack()
-        self.uses_bucket = uses_bucket
-        if uses_bucket:
-            self.bucket = Bucket(random.Random(f"bucket {seed}"), self.findings)
+        self.uses_bucket = setup.uses_bucket
+        if self.uses_bucket:
+            self.bucket = Bucket(random.Random(f"bucket {setup.seed}"), self.findings)
             self.cleanup.enter_context(self.bucket.server)
-        self.cluster = Cluster(
-            nodes, SETTINGS | (self.bucket.settings() if self.uses_bucket else {}), disk_mib=400, echo=False
-        )
+        self.cluster = setup.start_cluster(self.bucket.settings() if self.uses_bucket else {})
         self.backup_key = self.cluster.directory / "backup.key"
-        self.cluster.nodes[0].signet("encryption", "new-key", self.backup_key)
-        self.operation = ""  # of the present round
-        self.may_exit = False  # the present fault explains the exit codes 71 and 72
+        self.round = 0
+        self.operation = self.fault = ""  # of the present round; the second includes the variant
+        self.expected_exits: list[int] = []  # the exit codes that the present fault explains
+        self.recovery_limit_s = TRANSFER_S
         self.bots: dict[str, str] = {}
         self.guests = 0
+        # A seed has either people or the recorded load.
         self.people: dict[str, Person] = {}
-        self.alice, self.bob, self.offline_reader = (
-            self.add(CommandLine(self, name)) for name in ("alice", "bob", "sleeper")
-        )
-        self.jane, self.joe = (self.add(App(self, name)) for name in ("jane", "joe"))
-        self.guest = self.new_guest()
+        self.recorded: RecordedLoad | None = None
+
+    def histories(self) -> RecordedLoad:
+        assert self.recorded, "this needs the workload histories"
+        return self.recorded
 
     def add(self, person: P) -> P:
         self.people[person.name] = person
@@ -63,8 +66,13 @@ class Environment:
         self.guests += 1
         return self.add(CommandLine(self, f"guest{self.guests}"))
 
-    def open(self) -> None:
-        self.settle()
+    def add_people_and_bots(self) -> None:
+        self.cluster.nodes[0].signet("encryption", "new-key", self.backup_key)
+        self.alice, self.bob, self.offline_reader = (
+            self.add(CommandLine(self, name)) for name in ("alice", "bob", "sleeper")
+        )
+        self.jane, self.joe = (self.add(App(self, name)) for name in ("jane", "joe"))
+        self.guest = self.new_guest()
         if self.uses_bucket:
             self.until("the cluster keeps its files in the bucket", self.keeps_files_in_bucket)
         self.deploy_room()
@@ -151,7 +159,37 @@ class Environment:
             self.restart_exited_nodes()
             time.sleep(0.3)
 
+    # --- faults
+
+    def kill(self, node: Node) -> bool:
+        """Returns whether SIGKILL has ended the node. With the recorded load, a write through it is in flight."""
+        if self.recorded:
+            self.recorded.canary.fire(node)
+        return bool(node.kill())
+
+    @staticmethod
+    def hold_fault(rng: random.Random, measure: collections.abc.Callable[[], int]) -> int:
+        """Waits for some seconds, or longer until the fault has had an effect, and returns that."""
+        time.sleep(rng.choice((0.5, 1, 2, 3, 5)) * rng.uniform(0.8, 1.2))
+        return poll(measure, 10) or 0
+
+    def show_effect(
+        self, what: str, value: int, least: int = 1, minority: collections.abc.Iterable[Node] = (), began: int = 0
+    ) -> None:
+        """A fault without a measured effect tests nothing. `minority` has had no majority since monotonic `began`."""
+        now, effect = time.monotonic_ns(), {"what": what, "value": int(value), "least": least}
+        names = [node.name for node in minority]
+        self.cluster.history.write(
+            "nemesis", began or now, until=now, id=self.round, name=self.fault, effect=effect, minority=names
+        )
+        if value < least:
+            raise Finding("fault-without-effect", f"{self.fault}: {what}: {int(value)}, but at least {least} expected")
+
     # --- the operator
+
+    def leader(self) -> Node:
+        leader: Node = self.until("there is a leader", self.cluster.find_leader)
+        return leader
 
     def any_node(self) -> Node:
         return random.choice(self.cluster.running() or self.cluster.nodes)
@@ -179,10 +217,25 @@ class Environment:
 
         return self.until(f"signet {' '.join(map(str, words))} succeeds", attempt)[-1]
 
+    def ask_admin(self, path: str, action: str, **fields: object) -> typing.Any:
+        """For checks that are repeated often, because it starts no process. It waits until a node answers."""
+
+        def attempt() -> list[typing.Any]:
+            answer = self.any_node().ask(path, {"do": action, **fields})
+            return [] if answer is None else [answer]
+
+        return self.until(f"a node answers {action} {fields}", attempt)[0]
+
+    def dead_letters(self, bot: str) -> list[Json]:
+        return list(self.ask_admin("/bots", "dead-letters", bot=bot))
+
     def recover(self, node: Node) -> None:
-        node.link_key = json_lines(node.signet("recover", "--config", node.conf, "--name", node.name, "--json").stdout)[
-            -1
-        ]["link_key"]
+        done = node.signet("recover", "--config", node.conf, "--name", node.name, "--json")
+        node.link_key = json_lines(done.stdout)[-1]["link_key"]
+        for aside in node.data.glob("set-aside-*"):
+            shutil.rmtree(aside)
+        self.recovery_limit_s = TRANSFER_S
+        self.cluster.note_new_store(node)
         self.cluster.write()
         node.start()
 
@@ -191,23 +244,25 @@ class Environment:
         for node in self.cluster.nodes:
             if node.process is None or node.running():
                 continue
-            code = node.exited([])
-            if not self.may_exit or code not in (CODES["io"], CODES["fenced"]):
+            code = node.exited(self.expected_exits)
+            if code not in self.expected_exits:
                 raise Finding("node-exits", f"node {node.name} has ended with {code}")
             self.recover(node) if code == CODES["fenced"] else node.start()
 
     def settle(self) -> None:
         """Waits until every node is a ready voter and has applied what was committed."""
+        if self.recorded:
+            self.recorded.measure_recovery(self.recovery_limit_s)
+        nodes = self.cluster.nodes
 
         def is_settled() -> bool:
             self.restart_exited_nodes()
-            nodes = self.cluster.nodes
             committed = max(node.replica().get("committed_index", 0) for node in nodes)
             for node, status in ((node, node.status()) for node in nodes):
-                voters = [each["node"] for each in status.get("replica", {}).get("members", []) if each["voter"]]
+                members = status.get("replica", {}).get("members", [])
                 if (
                     not status.get("ready")
-                    or sorted(voters) != [each.name for each in nodes]
+                    or sorted(each["node"] for each in members if each["voter"]) != [each.name for each in nodes]
                     or status["replica"]["applied_index"] < committed
                 ):
                     return False

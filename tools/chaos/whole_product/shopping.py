@@ -49,7 +49,10 @@ class Shop:
         return customer.send(self.env.bots["shop"], text) is not None
 
     def query(self, actor: str, name: str) -> str:
-        return str(self.env.command("actor", "query", "shop", actor, name)["text"])
+        def reply() -> str | None:
+            return self.env.ask_admin("/bots", "query", bot="shop", actor=actor, name=name).get("text")
+
+        return self.env.until(f"{actor} answers the query {name}", reply)
 
     def open_sale(self) -> None:
         def supply_new_items() -> dict[str, int] | None:

@@ -2,8 +2,7 @@
 import contextlib
 import random
 
-from tools.chaos import faults
-
+from .. import disks
 from ..checks import verify
 from ..model import Finding
 from ..environment import Environment
@@ -17,7 +16,7 @@ def run(env: Environment, rng: random.Random) -> None:
     files = sorted(path for path in node.data.glob("files/*") if not path.suffix)
     for path in rng.sample(files, min(3, len(files))):
         with contextlib.suppress(FileNotFoundError):  # it has expired meanwhile
-            faults.flip_bits(rng, path, rng.choice((1, 10)))
+            disks.flip_bits(rng, path, rng.choice((1, 10)))
     if rng.random() < 0.5:
         done = env.try_command("backup", env.cluster.directory / f"{env.now()}.backup", node=node)
         if done.returncode == 0 and '"files_missing":0' not in done.stdout:

@@ -1,18 +1,24 @@
 """Flips bits in the store of a running node, which must heal."""
 import random
 
-from tools.chaos import faults
+from tools.chaos.chaos_cluster import CODES
 
-from ..environment import Environment
+from .. import disks
+from ..environment import TRANSFER_S, Environment
 from .recover_node import is_possible
 
 __all__ = ["is_possible", "run"]
 
 
 def run(env: Environment, rng: random.Random) -> None:
-    node = rng.choice(env.cluster.nodes)
-    env.may_exit = True
-    faults.flip_bits(rng, node.data / "data.mdb", rng.choice((1, 5, 40)))
+    node, count = rng.choice(env.cluster.nodes), rng.choice((1, 1, 2, 5, 20, 70))
+    if not env.recorded:  # beside the recorded load, the node must heal without any intervention
+        env.expected_exits = [CODES["io"], CODES["fenced"]]
+    env.recovery_limit_s = TRANSFER_S
+    repairs = node.status().get("healed")
+    env.cluster.silent = {node.name}  # it may begin with an empty store at any moment
+    disks.flip_bits(rng, node.data / "data.mdb", count)
+    env.show_effect("bits flipped", count)
     passes = [node.status().get("looked_through", 0)]
 
     def is_healthy() -> bool:
@@ -23,3 +29,6 @@ def run(env: Environment, rng: random.Random) -> None:
         return status.get("ready", False) and not status["damage"] and status["looked_through"] >= passes[0] + 2
 
     env.until(f"node {node.name} has healed", is_healthy, 150)
+    if node.status().get("healed") != repairs:
+        env.cluster.note_new_store(node)
+    env.cluster.silent = set()

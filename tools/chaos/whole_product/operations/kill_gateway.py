@@ -50,7 +50,7 @@ def run(env: Environment, rng: random.Random) -> None:
         node, leader = None, None
         if rng.random() < 0.25:
             env.settle()
-            leader = env.until("there is a leader", env.cluster.find_leader)
+            leader = env.leader()
             node = rng.choice((leader, rng.choice(env.cluster.nodes)))
         apply_load(gateway, rng)
         kills_under_load += not gateway.is_drained()

@@ -1,6 +1,5 @@
 """A node loses its own keys, so that it cannot read its files, and is recovered."""
 import random
-import shutil
 
 from ..environment import Environment
 from .recover_node import is_possible
@@ -15,5 +14,3 @@ def run(env: Environment, rng: random.Random) -> None:
         if key.name != "cluster.seed":  # which the operator copies from another node
             key.unlink()
     env.recover(node)
-    for aside in node.data.glob("set-aside-*"):
-        shutil.rmtree(aside)

@@ -7,11 +7,14 @@ from ..executors import unfinished_turns
 
 
 def run(env: Environment, rng: random.Random) -> None:
-    node = rng.choice(env.cluster.nodes)
+    node = rng.choice((env.leader(), rng.choice(env.cluster.nodes)))
+    seconds = rng.choice((rng.uniform(1, 6), 0.1 * 200 ** rng.random()))  # the second is between 0.1 and 20
     try:
         with unfinished_turns(env, node, rng):
             node.pause(True)
         env.until(f"node {node.name} is stopped", node.is_stopped)
-        time.sleep(rng.uniform(1, 6))
+        cpu_time = node.proc("schedstat").split()[0]
+        time.sleep(seconds)
+        env.show_effect("processes that used no CPU time", node.proc("schedstat").split()[0] == cpu_time)
     finally:
         node.pause(False)

@@ -7,8 +7,9 @@ import time
 from tools.chaos.chaos_cluster import CODES, Cluster, Node
 
 from ..bucket import COPY_KEY_ID
-from ..environment import SETTINGS, Environment
+from ..environment import Environment
 from ..model import Finding
+from ..setup import SCRUB_INTERVAL_S
 from . import backup
 
 
@@ -66,7 +67,7 @@ def use_copy(env: Environment, rng: random.Random, nodes: list[Node]) -> None:
     if done.returncode != CODES["configuration"]:
         raise Finding("copy-not-refused", f"a backup of a restored copy exits with {done.returncode}: {done.stderr}")
     env.until("the copy has expired files", lambda: env.file_status(node).get("count", files_before) < files_before)
-    time.sleep(SETTINGS["storage"]["scrub_interval_s"] + 1)  # the scrub finds objects that its log does not know
+    time.sleep(SCRUB_INTERVAL_S + 1)  # the scrub finds objects that its log does not know
 
 
 def run(env: Environment, rng: random.Random) -> None:

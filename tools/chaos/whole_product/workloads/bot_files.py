@@ -1,5 +1,4 @@
 """Files for a handler that suspends after reading them. It must resume for as long as its file exists."""
-import json
 import pathlib
 import random
 
@@ -25,9 +24,7 @@ def step(env: Environment, rng: random.Random) -> bool:
 
 def check(env: Environment) -> None:
     """Retention may delete a file while its handler sleeps, and a restore may lack one. No other failure is allowed."""
-    for letter in json.loads(
-        env.until("the dead letters", lambda: env.try_command("bot", "dead-letters", "reader").stdout)
-    ):
+    for letter in env.dead_letters("reader"):
         if "the file has gone" not in letter["error"]:
             raise Finding("reader-letter", f"the bot that reads files has a dead letter: {letter}")
         env.try_command("bot", "drop", "reader", letter["letter"])

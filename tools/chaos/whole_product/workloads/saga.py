@@ -1,5 +1,4 @@
 """The order saga. Stock is conserved, and each order ends once: confirmed with all its items, or failed with none."""
-import json
 import random
 
 from ..environment import Environment
@@ -55,9 +54,7 @@ def check_sale(env: Environment, shop: Shop, sale: Sale, statuses: dict[str, str
 
 
 def check_letters(env: Environment) -> None:
-    for letter in json.loads(
-        env.until("the dead letters", lambda: env.try_command("bot", "dead-letters", "shop").stdout)
-    ):
+    for letter in env.dead_letters("shop"):
         if not any(report in letter["error"] for report in REPORTS):
             raise Finding("saga-letter", f"the shop has a dead letter: {letter}")
         env.try_command("bot", "drop", "shop", letter["letter"])
