@@ -19,6 +19,8 @@ BUILT_ELSEWHERE = {
     "tools/bench/alarms.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/commit_probe.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/gateway_load.cpp": "tools/bench/gateway",
+    "tools/bench/jetstream_load/main.cpp": "tools/bench/comparison/clusters.py",
+    "tools/bench/slow_flushes/main.cpp": "tools/bench/comparison/slow_flushes.py",
 }
 
 

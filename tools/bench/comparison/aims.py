@@ -1,8 +1,7 @@
 """The project's performance aims, and the table that says which of them are met."""
 import dataclasses
-import statistics
 
-from .figures import median, print_table, spread
+from .figures import Ratio, print_table
 
 
 @dataclasses.dataclass(frozen=True)
@@ -15,7 +14,7 @@ class Aim:
         return ratio <= self.bound if self.lower_is_better else ratio >= self.bound
 
 
-Results = dict[Aim, list[float]]  # The ratio of each round.
+Results = dict[Aim, Ratio]
 
 REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 2.5)
 ONE_WORKFLOW = Aim("One workflow of 200 steps: rate against Restate", 1)
@@ -37,12 +36,12 @@ ALL = (
 )
 
 
-def row(aim: Aim, rounds: list[float] | None) -> dict[str, str]:
+def row(aim: Aim, ratio: Ratio | None) -> dict[str, str]:
     cells = {"Measure": aim.measure, "Aim": f"at {'most' if aim.lower_is_better else 'least'} {aim.bound:.2f}"}
-    if not rounds:
+    if not ratio:
         return {**cells, "Ratio": "", "Min–max": "", "Result": "not measured"}
-    result = "met" if aim.is_met_by(statistics.median(rounds)) else "missed"
-    return {**cells, "Ratio": median(rounds, 2), "Min–max": spread(rounds, 2), "Result": result}
+    result = "met" if aim.is_met_by(ratio.value) else "missed"
+    return {**cells, "Ratio": str(ratio), "Min–max": ratio.spread_of_rounds(), "Result": result}
 
 
 def report(results: Results) -> None:

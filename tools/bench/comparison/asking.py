@@ -1,54 +1,70 @@
-"""Runs a request-and-reply load in Node.js, and measures the CPU time of the processes that take part."""
+"""Runs request-and-reply loads in Node.js, and measures the CPU time of the processes that take part."""
+import contextlib
+import dataclasses
 import json
-import os
 import pathlib
 import subprocess
 import threading
-from typing import NamedTuple
+from typing import Iterator, Mapping, NamedTuple
+
+from . import cpu
+from .figures import Run
 
 SCRIPTS = pathlib.Path(__file__).parent / "javascript"
-TIMEOUT_S = 90
+TIMEOUT_S = 300
 
 
 class Load(NamedTuple):
-    seconds: float
+    title: str
     users: int = 50
     text: str = "1"
+    operations: int = 1  # The steps or calls in one request. Rates and CPU times count these.
 
 
-def cpu_seconds(pids: list[int]) -> float:
-    stats = (pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split() for pid in pids)
-    return sum(int(fields[11]) + int(fields[12]) for fields in stats) / os.sysconf("SC_CLK_TCK")
+@dataclasses.dataclass
+class System:
+    """Servers with their client process, which lasts for all runs, so that Node.js keeps its compiled code."""
 
+    client: subprocess.Popen[str]
+    servers: list[int]
+    handlers: list[int]  # Descendants of the servers also count as handlers.
 
-def descendants(pid: int) -> list[int]:
-    listed = subprocess.run(["pgrep", "--parent", str(pid)], capture_output=True, text=True).stdout
-    return [each for child in map(int, listed.split()) for each in (child, *descendants(child))]
+    def pids(self) -> list[int]:
+        return [self.client.pid, *self.servers, *self.handlers]
 
+    def cpu_seconds(self) -> dict[str, float]:
+        servers = cpu.own_seconds(self.servers)
+        handlers = cpu.seconds_with_descendants(self.servers + self.handlers) - servers
+        return {"server": servers, "handler": handlers, "client": cpu.own_seconds([self.client.pid])}
 
-def ask(command: list[object], wanted: Load, server: int, handler: int | None = None) -> dict[str, float]:
-    """Without `handler`, the handlers run in the descendants of the server process."""
-    # Node.js needs seconds to compile the hot code of a client or handler, so the warm-up is as long as the run.
-    seconds = wanted.seconds
-    arguments = [*command, wanted.text, wanted.users, seconds, seconds]
-    with subprocess.Popen(list(map(str, arguments)), stdout=subprocess.PIPE, text=True) as load:
-        assert load.stdout
-        watchdog = threading.Timer(TIMEOUT_S + 2 * seconds, load.kill)
+    def ask(self, load: Load, seconds: float = 0, operations: int = 0) -> Run:
+        """Keeps the users busy for at least that long, and for at least that many operations."""
+        assert self.client.stdin and self.client.stdout
+        order = {"users": load.users, "text": load.text, "seconds": seconds, "requests": operations / load.operations}
+        watchdog = threading.Timer(TIMEOUT_S + seconds, self.client.kill)
+        before = self.cpu_seconds()
         watchdog.start()
         try:
-            load.stdout.readline()
-            parts = {"server": [server], "handler": [handler] if handler else descendants(server), "client": [load.pid]}
-            before = {name: cpu_seconds(pids) for name, pids in parts.items()}
-            result = load.stdout.readline()
-            used = {name: cpu_seconds(pids) - before[name] for name, pids in parts.items()}
-            code = load.wait()
+            print(json.dumps(order), file=self.client.stdin, flush=True)
+            result = self.client.stdout.readline()
         finally:
             watchdog.cancel()
-            load.kill()
-    if code != 0:
-        raise RuntimeError(f"{command[1]} exited with {code}: a reply was wrong or did not arrive")
-    run = json.loads(result)
-    if not run["replies"]:
-        raise RuntimeError(f"{command[1]} got no reply within {seconds:g} s; raise SECONDS_EACH")
-    costs = {f"{name}_us": 1e6 * cpu / run["replies"] for name, cpu in used.items()}
-    return {**run, **costs, "per_s": run["replies"] / run["seconds"]}
+        if not result:
+            raise RuntimeError(f"the client exited with {self.client.wait()}: a reply was wrong or did not arrive")
+        run = json.loads(result)
+        done = run["replies"] * load.operations
+        costs = {f"{part}_us": 1e6 * (used - before[part]) / done for part, used in self.cpu_seconds().items()}
+        return {**run, **costs, "per_s": done / run["seconds"]}
+
+
+@contextlib.contextmanager
+def connected(
+    command: list[object], servers: list[int], handlers: list[int], environment: Mapping[str, str] | None = None
+) -> Iterator[System]:
+    """`command` starts one of the clients in `SCRIPTS`."""
+    pipe = subprocess.PIPE
+    with subprocess.Popen(list(map(str, command)), stdin=pipe, stdout=pipe, text=True, env=environment) as client:
+        try:
+            yield System(client, servers, handlers)
+        finally:
+            client.kill()

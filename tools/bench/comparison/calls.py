@@ -1,11 +1,15 @@
 """The section `calls`: like `requests`, but each request also makes four parallel calls between actors."""
-from . import aims, requests
+from . import against_restate, aims, python_bots, restate
+from .against_restate import compare, warmed_up
 from .asking import Load
 from .plan import Plan
 
-prepare = requests.prepare
+USERS = Load("50 users, 4 calls for each request", operations=4)
+
+prepare = against_restate.prepare
 
 
 def run(plan: Plan) -> aims.Results:
-    requests.compare("caller", plan, Load(3 * plan.seconds))
+    with warmed_up(python_bots.over_websocket("caller"), restate.running("caller"), USERS, plan) as systems:
+        compare(systems, [USERS], plan, "call")
     return {}

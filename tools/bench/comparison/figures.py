@@ -1,4 +1,5 @@
 """Medians and ratios of rounds, and Markdown tables."""
+import dataclasses
 import statistics
 from typing import Any, Iterable
 
@@ -14,7 +15,7 @@ def column(runs: Iterable[Run], *path: str) -> list[float]:
 
 
 def ratios(above: Iterable[float], below: Iterable[float]) -> list[float]:
-    """Divides figures of the same round only, because the speed of a shared disk changes from minute to minute."""
+    """Divides the figures of each round."""
     return [a / b for a, b in zip(above, below, strict=True)]
 
 
@@ -24,6 +25,24 @@ def median(values: Iterable[float], digits: int = 0, unit: float = 1) -> str:
 
 def spread(values: list[float], digits: int = 0) -> str:
     return f"{min(values):,.{digits}f}–{max(values):,.{digits}f}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Ratio:
+    """The ratio of two medians, so that it agrees with the figures that a table shows beside it."""
+
+    above: list[float]
+    below: list[float]
+
+    @property
+    def value(self) -> float:
+        return statistics.median(self.above) / statistics.median(self.below)
+
+    def __str__(self) -> str:
+        return f"{self.value:,.2f}"
+
+    def spread_of_rounds(self) -> str:
+        return spread(ratios(self.above, self.below), 2)
 
 
 def print_table(rows: list[dict[str, str]]) -> None:

@@ -3,7 +3,7 @@ import json
 import subprocess
 
 from . import SOURCE, aims
-from .figures import median, print_table, ratios
+from .figures import Ratio, median, print_table
 from .plan import Plan
 from .programs import install_client_packages
 
@@ -26,7 +26,7 @@ def run(plan: Plan) -> aims.Results:
     rates = json.loads(subprocess.check_output(list(map(str, command))))
 
     def cell(name: str, nginx: str) -> str:
-        return f"{median(rates[name])} ({median(ratios(rates[name], rates[nginx]), 2)})" if name else ""
+        return f"{median(rates[name])} ({Ratio(rates[name], rates[nginx])})" if name else ""
 
     print_table(
         [
@@ -40,6 +40,6 @@ def run(plan: Plan) -> aims.Results:
         ]
     )
     return {
-        aim: ratios(rates[plaintext], rates[nginx])
+        aim: Ratio(rates[plaintext], rates[nginx])
         for aim, (nginx, plaintext, _) in ((aims.UPLOAD, UPLOAD), (aims.DOWNLOAD, DOWNLOAD))
     }

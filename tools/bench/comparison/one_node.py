@@ -1,4 +1,4 @@
-"""The section `node`: one Signet node against mosquitto with QoS 1. `signet bench` drives both."""
+"""The section `node`: one Signet node, alone and against mosquitto with QoS 1. `signet bench` drives both."""
 import json
 import os
 import subprocess
@@ -6,10 +6,10 @@ import tempfile
 from typing import Any
 
 from . import aims
-from .figures import Run, column, median, print_table, ratios, spread
+from .figures import Ratio, Run, column, median, print_table, ratios, spread
 from .plan import Plan
 from .programs import in_build
-from .servers import BATCH, Mosquitto, Signet, bench
+from .servers import BATCH, Mosquitto, Signet, bench, generator_cells
 
 MOSQUITTO, WIDE, SAVING = "mosquitto", "mosquitto, wide window", "mosquitto, save on change"
 SIGNET, PRESIGNED = "Signet", "Signet, signed in advance"
@@ -22,6 +22,13 @@ WINDOWS = {
 }
 # Real clients sign on their own machines. For each second of a run, this many messages are signed before it starts.
 PRESIGNED_PER_SECOND = 96_000
+# The options of `signet bench` for the workloads that run only on Signet.
+ALONE = {
+    f"1 → 1, batches of {BATCH}": {"batch": BATCH, "window": 32},
+    f"1 → 16, batches of {BATCH}": {"batch": BATCH, "window": 8, "fan-out": 16},
+    "50 → 50, single messages": {"batch": 1, "window": 2, "pairs": 50},
+    "one message at a time": {"batch": 1, "window": 1},
+}
 
 
 def on_fresh_server(side: str, **options: Any) -> Run:
@@ -29,6 +36,22 @@ def on_fresh_server(side: str, **options: Any) -> Run:
     server: Any = Signet() if side in (SIGNET, PRESIGNED) else Mosquitto(saving)
     with server:
         return bench(server, **options)
+
+
+def alone_rows(plan: Plan) -> list[dict[str, str]]:
+    length = {"seconds": 2 * plan.seconds, "warmup": 2 * plan.warmup}
+    rounds = plan.alternate(ALONE, lambda title: on_fresh_server(SIGNET, **ALONE[title], **length))
+    return [
+        {
+            "Authors → readers": title,
+            "Options": "`" + " ".join(f"--{name} {value}" for name, value in ALONE[title].items()) + "`",
+            "msg/s": median(column(runs, "received_per_s")),
+            "Server CPU µs/msg": median(column(runs, "server_us"), 1),
+            "Ack p50 ms": median(column(runs, "ack", "p50_us"), 2, 1e3),
+            **generator_cells(runs, 1),
+        }
+        for title, runs in rounds.items()
+    ]
 
 
 def throughput_rows(pairs: int, plan: Plan) -> list[dict[str, str]]:
@@ -47,11 +70,12 @@ def throughput_rows(pairs: int, plan: Plan) -> list[dict[str, str]]:
             "Window": f"{WINDOWS[pairs][side]:,} {'batches' if side in (SIGNET, PRESIGNED) else 'publishes'}",
             "msg/s": median(rates[side]),
             "Min–max": spread(rates[side]),
-            f"× {MOSQUITTO}": median(ratios(rates[side], rates[MOSQUITTO]), 2),
-            f"× {WIDE}": median(ratios(rates[side], rates[WIDE]), 2),
+            f"× {MOSQUITTO}": str(Ratio(rates[side], rates[MOSQUITTO])),
+            f"× {WIDE}": str(Ratio(rates[side], rates[WIDE])),
             "Ack p50 ms": median(column(runs, "ack", "p50_us"), 2, 1e3),
             "End-to-end p99 ms": median(column(runs, "end_to_end", "p99_us"), 2, 1e3),
             "Server CPU µs/msg": median(column(runs, "server_us"), 1),
+            **generator_cells(runs, 1),
         }
         for side, runs in rounds.items()
     ]
@@ -80,9 +104,9 @@ def report_latency(plan: Plan) -> None:
     )
     if probes:
         floors = [each["commit_p50_us"] + each["round_trip_p50_us"] for each in probes]
-        times = ratios(column(rounds[SIGNET], "ack", "p50_us"), floors)
+        times = Ratio(column(rounds[SIGNET], "ack", "p50_us"), floors)
         print(f"\nOne LMDB commit of 1 KiB and one loopback round trip take {median(floors)} µs together at p50.")
-        print(f"Signet's acknowledgement takes {median(times, 2)} times as long ({spread(times, 2)}).")
+        print(f"Signet's acknowledgement takes {times} times as long ({times.spread_of_rounds()}).")
     else:
         print(f"\nThe time of a bare commit was not measured, because {probe} is not built.")
 
@@ -102,6 +126,7 @@ def idle_rows(plan: Plan) -> list[dict[str, str]]:
 
 
 def run(plan: Plan) -> aims.Results:
+    print_table(alone_rows(plan))
     print_table([row for pairs in WINDOWS for row in throughput_rows(pairs, plan)])
     report_latency(plan)
     print_table(idle_rows(plan))

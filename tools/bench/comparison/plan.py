@@ -17,6 +17,7 @@ def say(text: str) -> None:
 class Plan:
     rounds: int = 5
     seconds: float = 1
+    warmup_operations: int = 15_000
     idle_sessions: int = 2_000
     catch_up_entries: int = 50_000
     table_rows: int = 1_080_000
@@ -26,7 +27,7 @@ class Plan:
     def from_environment(quick: bool) -> "Plan":
         plan = Plan()
         if quick:
-            plan = Plan(1, 0.5, idle_sessions=100, catch_up_entries=1_600, table_rows=3_600, file_megabytes=5)
+            plan = Plan(1, 0.5, 100, idle_sessions=100, catch_up_entries=1_600, table_rows=3_600, file_megabytes=5)
         return dataclasses.replace(
             plan,
             rounds=int(os.environ.get("RUNS", plan.rounds)),

@@ -1,37 +1,64 @@
-"""The Signet side of the sections `requests`, `steps` and `calls`: one node with a bot in Python."""
+"""The Signet side of the comparisons with Restate: one node with a bot in Python."""
+import contextlib
+import os
 import pathlib
 import shutil
 import zipapp
+from typing import Iterator
 
+from tests.system.gateway.gateway_fixture import Gateway
 from tests.system.support.processes import wait_for
 
 from . import SOURCE
-from .asking import SCRIPTS, Load, ask
+from .asking import SCRIPTS, System, connected
 from .programs import NODEJS
 from .servers import Signet
 
 CLIENT = SOURCE / "clients/javascript"
 BOTS = {
     "counter": SOURCE / "bots/python/counter.py",
+    "counters": pathlib.Path(__file__).with_name("http_bot.py"),
     "caller": pathlib.Path(__file__).with_name("caller_bot.py"),
     "stepper": pathlib.Path(__file__).with_name("steps_bot.py"),
 }
+GRACE_S = 20
 
 
 def pack(name: str, directory: pathlib.Path) -> pathlib.Path:
     """Packs the bot from source, so that the section needs no program besides `signet`."""
     shutil.copytree(SOURCE / "bots/python/signet_bot", directory / "packed/signet_bot")
-    shutil.copy(BOTS[name], directory / "packed/bot.py")
-    zipapp.create_archive(directory / "packed", directory / name, "/usr/bin/env python3", "bot:bot.run")
+    for source in BOTS.values():
+        shutil.copy(source, directory / "packed")
+    zipapp.create_archive(directory / "packed", directory / name, "/usr/bin/env python3", f"{BOTS[name].stem}:bot.run")
     return directory / name
 
 
-def deploy(node: Signet, name: str) -> str:
-    """Returns the permalink of the bot."""
-    node.signet("bot", "deploy", pack(name, node.directory), "--data", node.data)
-    return wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
-
-
-def measure(name: str, load: Load) -> dict[str, float]:
+@contextlib.contextmanager
+def deployed(name: str) -> Iterator[tuple[Signet, str]]:
+    """Yields the node and the permalink of the bot."""
     with Signet() as node:
-        return ask([NODEJS, SCRIPTS / "ask-signet.mjs", CLIENT, node.ws, deploy(node, name)], load, node.process.pid)
+        node.signet("bot", "deploy", pack(name, node.directory), "--data", node.data)
+        yield node, wait_for("the bot", lambda: node.status().get("bots"))[0]["bot"]
+        node.shut_down(GRACE_S)  # A killed node leaves its bots as orphans, whose CPU time would count as foreign.
+
+
+@contextlib.contextmanager
+def over_websocket(name: str) -> Iterator[System]:
+    """Each user is an instance of the JavaScript client, with an identity of its own."""
+    with deployed(name) as (node, bot):
+        with connected([NODEJS, SCRIPTS / "ask-signet.mjs", CLIENT, node.ws, bot], [node.process.pid], []) as system:
+            yield system
+
+
+@contextlib.contextmanager
+def over_http() -> Iterator[System]:
+    """All users share one gateway account, like the connections of one backend service."""
+    with deployed("counters") as (node, _), contextlib.ExitStack() as stack:
+        gateway = Gateway(node, [node.url], ("http",))
+        account = gateway.add_account("backend", "--allow", "counters")
+        gateway.start()
+        stack.callback(gateway.shut_down, GRACE_S)
+        url = gateway.url("/v1/actors/counters/counter/USER?wait")
+        command = [NODEJS, SCRIPTS / "ask-http.mjs", "signet", url, "--with-keys"]
+        environment = {**os.environ, "LOGIN": f"{account.name}:{account.password}"}
+        yield stack.enter_context(connected(command, [node.process.pid, gateway.process.pid], [], environment))

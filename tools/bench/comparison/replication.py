@@ -1,120 +1,99 @@
 """The section `cluster`: three Signet nodes against a JetStream stream with three replicas."""
-import dataclasses
-import subprocess
-import tempfile
-from typing import Any, Callable
+from . import aims, clusters, cpu
+from .clusters import FAST, SIDES, SIGNET, SYNCED, UNSYNCED, Client, Rounds, Workload, measure, report_peer, running
+from .figures import Ratio, Run, column, median, print_table, spread
+from .plan import Plan
+from .servers import BATCH, generator_cells
+from .slow_flushes import DELAY_US
 
-from jetstream import JetStream
+ONE_AT_A_TIME = tuple(map(Client, SIDES))
+LATENCIES = (Workload("at the leader", ONE_AT_A_TIME), Workload("at a follower", ONE_AT_A_TIME, at_follower=True))
+SLOWED = Workload(f"at the leader, each flush {DELAY_US / 1e3:g} ms slower", (Client(SIGNET), Client(SYNCED)))
+# The section `sweep` has found the settings for batches. They come last, because they fill the stores.
+RATES = (
+    Workload("50 → 50, single messages", tuple(Client(side, 2) for side in SIDES), pairs=50, length=2),
+    Workload(
+        "1 → 1, batches",
+        (
+            Client(SIGNET, 32, BATCH),
+            Client(SIGNET, 16, 256),
+            Client(SYNCED, 8, 500, FAST),
+            Client(UNSYNCED, 8, 500, FAST),
+        ),
+        length=2,
+    ),
+    Workload(
+        "10 → 10, batches",
+        (
+            Client(SIGNET, 6, BATCH),
+            Client(SIGNET, 2, 256),
+            Client(SYNCED, 16, 50, FAST),
+            Client(UNSYNCED, 16, 50, FAST),
+        ),
+        pairs=10,
+        length=2,
+    ),
+)
 
-from . import aims
-from .figures import Run, column, median, print_table, ratios, spread
-from .plan import Plan, say
-from .programs import PEERS, install_peer
-from .servers import BATCH, SIZE, ThreeNodes, bench, verified
-
-SIGNET, SYNCED, UNSYNCED = SIDES = ("Signet", "JetStream, synced", "JetStream, not synced")
-NATS = PEERS / "nats-server"
-
-
-@dataclasses.dataclass(frozen=True)
-class Workload:
-    title: str
-    pairs: int = 1
-    batch: int = 1
-    windows: tuple[int, int, int] = (1, 1, 1)  # For each side, what a publisher keeps in flight.
-    at_follower: bool = False
-
-    def window(self, side: str) -> int:
-        return self.windows[SIDES.index(side)]
-
-
-AT_LEADER = Workload("at the leader")
-AT_FOLLOWER = Workload("at a follower", at_follower=True)
-ONE_PAIR = Workload("1 → 1, pipelined", batch=BATCH, windows=(32, 256, 500))
-TEN_PAIRS = Workload("10 → 10, pipelined", pairs=10, batch=BATCH, windows=(4, 32, 100))
-MANY_SENDERS = Workload("50 → 50, single messages", pairs=50, windows=(2, 2, 2))
-LATENCIES = (AT_LEADER, AT_FOLLOWER)
-RATES = (ONE_PAIR, TEN_PAIRS, MANY_SENDERS)
-Figures = Callable[..., list[float]]
-
-
-def prepare() -> None:
-    install_peer("nats")
+prepare = clusters.prepare
 
 
-def load(servers: Any, work: Workload, window: int, plan: Plan) -> Run:
-    if isinstance(servers, JetStream):
-        return verified(servers.run(work.pairs, SIZE, window, plan.seconds, plan.warmup, work.at_follower))
-    node = servers.followers()[0] if work.at_follower else servers.leader()
-    return bench(node, pairs=work.pairs, batch=work.batch, window=window, seconds=plan.seconds, warmup=plan.warmup)
+def against(peer: str, rounds: Rounds, client: Client, *path: str) -> str:
+    """The ratio to the peer's first client, or nothing if the workload did not run on that peer."""
+    peers = [runs for each, runs in rounds.items() if each.side == peer]
+    return str(Ratio(column(rounds[client], *path), column(peers[0], *path))) if peers else ""
 
 
-def start_jetstream(synced: bool) -> JetStream:
-    """Three new servers occasionally keep answering "no suitable peers for placement", so they get a second start."""
-    try:
-        return JetStream(NATS, tempfile.mkdtemp(), synced)
-    except RuntimeError as failure:
-        say(f"{failure}; starting new servers")
-        return JetStream(NATS, tempfile.mkdtemp(), synced)
-
-
-def servers_of(side: str) -> Any:
-    if side in (SYNCED, UNSYNCED):
-        return start_jetstream(side == SYNCED)
-    return ThreeNodes()
-
-
-def measure(side: str, plan: Plan) -> dict[Workload, Run]:
-    runs = {}
-    with servers_of(side) as servers:
-        for work in LATENCIES + RATES:
-            before = sum(each.cpu_seconds() for each in servers.running())
-            runs[work] = load(servers, work, work.window(side), plan)
-            # This covers the whole run, with its logins and its warm-up.
-            used = sum(each.cpu_seconds() for each in servers.running()) - before
-            runs[work]["servers_us"] = 1e6 * used / runs[work]["received"]
-    return runs
-
-
-def against(peer: str, figures: Figures, side: str, work: Workload, *path: str) -> list[float]:
-    return ratios(figures(side, work, *path), figures(peer, work, *path))
-
-
-def latency_row(figures: Figures, side: str, work: Workload) -> dict[str, str]:
+def cpu_cells(runs: list[Run], digits: int) -> dict[str, str]:
     return {
-        "One message at a time": f"{work.title}, {side}",
-        "Ack p50 ms": median(figures(side, work, "ack", "p50_us"), 2, 1e3),
-        "Ack × synced": median(against(SYNCED, figures, side, work, "ack", "p50_us"), 2),
-        "Ack × not synced": median(against(UNSYNCED, figures, side, work, "ack", "p50_us"), 2),
-        "Ack p99 ms": median(figures(side, work, "ack", "p99_us"), 2, 1e3),
-        "Delivery p50 ms": median(figures(side, work, "end_to_end", "p50_us"), 2, 1e3),
-        "Delivery × synced": median(against(SYNCED, figures, side, work, "end_to_end", "p50_us"), 2),
-        "CPU of all servers µs/msg": median(figures(side, work, "servers_us")),
+        "All servers, CPU µs/msg": median(column(runs, "servers_us"), digits),
+        "Busiest server, CPU µs/msg": median(column(runs, "busiest_us"), digits),
+        **generator_cells(runs, digits),
     }
 
 
-def rate_row(figures: Figures, side: str, work: Workload) -> dict[str, str]:
-    unit = f" batches of {work.batch}" if side == SIGNET and work.batch > 1 else ""
+def latency_row(work: Workload, rounds: Rounds, client: Client) -> dict[str, str]:
+    runs = rounds[client]
     return {
-        "Workload": f"{work.title}, {side}",
-        "In flight per publisher": f"{work.window(side)}{unit}",
-        "Acknowledged msg/s": median(figures(side, work, "acked_per_s")),
-        "Min–max": spread(figures(side, work, "acked_per_s")),
-        "× synced": median(against(SYNCED, figures, side, work, "acked_per_s"), 2),
-        "× not synced": median(against(UNSYNCED, figures, side, work, "acked_per_s"), 2),
-        "Ack p50 ms": median(figures(side, work, "ack", "p50_us"), 2, 1e3),
-        "Ack p99 ms": median(figures(side, work, "ack", "p99_us"), 2, 1e3),
-        "CPU of all servers µs/msg": median(figures(side, work, "servers_us"), 1),
+        "One message at a time": f"{work.title}, {client.side}",
+        "Ack p50 ms": median(column(runs, "ack", "p50_us"), 2, 1e3),
+        "Ack × synced": against(SYNCED, rounds, client, "ack", "p50_us"),
+        "Ack p99 ms": median(column(runs, "ack", "p99_us"), 2, 1e3),
+        "Delivery p50 ms": median(column(runs, "end_to_end", "p50_us"), 2, 1e3),
+        "Delivery × synced": against(SYNCED, rounds, client, "end_to_end", "p50_us"),
+        **cpu_cells(runs, 0),
     }
+
+
+def rate_row(work: Workload, rounds: Rounds, client: Client) -> dict[str, str]:
+    runs = rounds[client]
+    return {
+        "Workload": f"{work.title}, {client.side}",
+        "In flight per publisher": client.in_flight(),
+        "Acknowledged msg/s": median(column(runs, "acked_per_s")),
+        "Min–max": spread(column(runs, "acked_per_s")),
+        "× synced": against(SYNCED, rounds, client, "acked_per_s"),
+        "× not synced": against(UNSYNCED, rounds, client, "acked_per_s"),
+        "Ack p50 ms": median(column(runs, "ack", "p50_us"), 1, 1e3),
+        "Ack p99 ms": median(column(runs, "ack", "p99_us"), 1, 1e3),
+        **cpu_cells(runs, 1),
+    }
+
+
+def runs_of(side: str, results: dict[Workload, Rounds]) -> list[Run]:
+    return [run for rounds in results.values() for client in rounds if client.side == side for run in rounds[client]]
 
 
 def run(plan: Plan) -> aims.Results:
-    print("\nThe peer is", subprocess.check_output([NATS, "--version"], text=True).strip().replace(": v", " ") + ".")
-    rounds = plan.alternate(SIDES, lambda side: measure(side, plan))
+    with running((SIGNET, SYNCED), slowed=True) as sides:
+        report_peer(sides)
+        results = {SLOWED: measure(sides, SLOWED, plan)}
+    with running(SIDES) as sides:
+        results.update({work: measure(sides, work, plan) for work in LATENCIES + RATES})
 
-    def figures(side: str, work: Workload, *path: str) -> list[float]:
-        return column((each[work] for each in rounds[side]), *path)
-
-    print_table([latency_row(figures, side, work) for work in LATENCIES for side in SIDES])
-    print_table([rate_row(figures, side, work) for work in RATES for side in SIDES])
+    print_table([latency_row(work, results[work], client) for work in (*LATENCIES, SLOWED) for client in work.clients])
+    flushes = (f"{median(column(runs, 'flushes'), 1)} for {client.side}" for client, runs in results[SLOWED].items())
+    print(f"\nDelayed flushes for each message, on all three servers: {'; '.join(flushes)}.")
+    print_table([rate_row(work, results[work], client) for work in RATES for client in work.clients])
+    cpu.report_idle_cost({side: runs_of(side, results) for side in SIDES})
     return {}

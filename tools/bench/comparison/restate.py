@@ -1,7 +1,7 @@
-"""The Restate side of the sections `requests`, `steps` and `calls`.
+"""The Restate side of the sections `requests`, `http`, `steps` and `calls`.
 
-Restate checks for updates even with telemetry off. `measure` therefore runs this module as a program in a new network
-namespace, and the program starts nothing unless loopback is its only interface.
+Restate checks for updates even with telemetry off. `running` therefore runs this module as a program in a new network
+namespace, and the program starts nothing unless loopback is its only interface. The client enters that namespace.
 """
 import contextlib
 import http.client
@@ -12,11 +12,12 @@ import socket
 import subprocess
 import sys
 import tempfile
+from typing import Iterator
 
 from tests.system.support.processes import Server, free_ports, wait_for
 
 from . import SOURCE
-from .asking import SCRIPTS, Load, ask
+from .asking import SCRIPTS, System, connected
 from .programs import NODEJS, PEERS
 
 ISOLATED = ["unshare", "--net", "--map-root-user"]
@@ -38,9 +39,24 @@ def check_isolation_is_available() -> None:
         sys.exit("compare: Restate needs a network namespace; allow user namespaces, or run as root")
 
 
-def measure(name: str, load: Load) -> dict[str, float]:
-    command = [*ISOLATED, sys.executable, "-m", __name__, name, json.dumps(load)]
-    return json.loads(subprocess.check_output(command, cwd=SOURCE / "tools/bench"))
+def version() -> str:
+    return subprocess.check_output([*ISOLATED, PEERS / "restate-server", "--version"], text=True).strip()
+
+
+@contextlib.contextmanager
+def running(name: str, with_keys: bool = False) -> Iterator[System]:
+    """The users ask the virtual objects of that name. `with_keys` gives each request an idempotency key."""
+    command, pipe = [*ISOLATED, sys.executable, "-m", __name__], subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, cwd=SOURCE / "tools/bench") as host:
+        assert host.stdout
+        if not (line := host.stdout.readline()):
+            raise RuntimeError("Restate did not start")
+        ready = json.loads(line)
+        inside = ["nsenter", "--target", host.pid, "--user", "--net", "--preserve-credentials"]
+        url = f"http://127.0.0.1:{ready['ingress']}/{name}/USER/add"
+        client = [*inside, NODEJS, SCRIPTS / "ask-http.mjs", "restate", url, *(["--with-keys"] if with_keys else [])]
+        with connected(client, [ready["server"]], [ready["service"]]) as system:
+            yield system
 
 
 def succeeds(port: int, path: str, body: object) -> bool:
@@ -52,7 +68,8 @@ def succeeds(port: int, path: str, body: object) -> bool:
             return False
 
 
-def measure_in_this_namespace(name: str, load: Load, directory: pathlib.Path) -> dict[str, float]:
+def serve_in_this_namespace(directory: pathlib.Path) -> None:
+    """Prints a JSON line when Restate is ready, and stops it at the end of standard input."""
     interfaces = [interface for _, interface in socket.if_nameindex()]
     if interfaces != ["lo"]:
         sys.exit(f"compare: Restate may run only where loopback is the only interface, but there are {interfaces}")
@@ -70,7 +87,12 @@ def measure_in_this_namespace(name: str, load: Load, directory: pathlib.Path) ->
         server.wait_until_listening(admin, 60)
         wait_for("the deployment", lambda: succeeds(admin, "/deployments", {"uri": f"http://127.0.0.1:{service_port}"}))
         wait_for("the first reply", lambda: succeeds(ingress, "/counter/first/add", "1"), 60)
-        return ask([NODEJS, SCRIPTS / "ask-restate.mjs", ingress, name], load, server.process.pid, service.process.pid)
+        print(
+            json.dumps({"ingress": ingress, "server": server.process.pid, "service": service.process.pid}), flush=True
+        )
+        sys.stdin.read()
+        if not (server.running() and service.running()):
+            raise RuntimeError("Restate or its service exited during the measurement")
     except Exception:
         sys.stderr.write(server.words()[-4000:] + service.words()[-4000:])
         raise
@@ -81,4 +103,4 @@ def measure_in_this_namespace(name: str, load: Load, directory: pathlib.Path) ->
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory(prefix="restate-") as scratch:
-        print(json.dumps(measure_in_this_namespace(sys.argv[1], Load(*json.loads(sys.argv[2])), pathlib.Path(scratch))))
+        serve_in_this_namespace(pathlib.Path(scratch))

@@ -4,12 +4,14 @@ import os
 import pwd
 import shutil
 import subprocess
-from typing import Any
+from typing import Any, Sequence
 
 from tests.system.support.cluster import LIMITS_FOR_LOAD, Cluster
 from tests.system.support.commands import binary, temporary_directory
 from tests.system.support.node import Node
 from tests.system.support.processes import Server, free_ports, wait_for
+
+from .figures import Run, median
 
 SIZE = 256
 BATCH = 64
@@ -62,10 +64,17 @@ class Signet(Node):
 
 
 class ThreeNodes(Cluster):
-    def __init__(self) -> None:
+    def __init__(self, node_prefix: Sequence[str] = ()) -> None:
+        """`node_prefix` is a command that runs each node."""
         super().__init__(
             "abc", {"node": {"echo_bot": False}, "limits": LIMITS_FOR_LOAD, "storage": {"map_bytes": 16 << 30}}
         )
+        self.node_prefix = node_prefix
+
+    def found(self) -> None:
+        super().found()
+        for each in self.members:
+            each.command_prefix = self.node_prefix
 
     def start(self, tries: int = 3) -> None:
         super().start(tries)
@@ -104,3 +113,10 @@ def bench(server: Any, **options: object) -> dict[str, Any]:
     if "received_per_s" in run:
         run["server_us"] = 1e6 * run["node_cpu_seconds"] / max(1, run["received_per_s"] * run["seconds"])
     return verified(run)
+
+
+def generator_cells(runs: list[Run], digits: int) -> dict[str, str]:
+    """A generator has one thread, so it limits the rate if it uses nearly a whole core."""
+    cores = [run["own_cpu_seconds"] / run["seconds"] for run in runs]
+    each_us = [1e6 * used / run["received_per_s"] for used, run in zip(cores, runs)]
+    return {"Generator, CPU µs/msg": median(each_us, digits), "Generator, cores": median(cores, 2)}

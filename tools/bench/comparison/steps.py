@@ -1,31 +1,36 @@
 """The section `steps`: workflows of durable steps that do nothing, on Signet and on Restate, and how their cost grows."""
-from . import aims, python_bots, requests
-from .asking import Load
-from .figures import column, median, print_table, ratios
+from . import against_restate, aims, python_bots, restate
+from .against_restate import SIGNET, compare, warmed_up
+from .asking import Load, System
+from .figures import Ratio, column, median, print_table
 from .plan import Plan
 
-prepare = requests.prepare
+ONE = Load("One workflow of 200 steps", users=1, text="steps 200", operations=200)
+MANY = Load("50 workflows of 20 steps", users=50, text="steps 20", operations=20)
+
+prepare = against_restate.prepare
 
 
-def growth(what: str, plan: Plan) -> list[float]:
+def growth(signet: System, what: str, plan: Plan) -> Ratio:
     """The CPU time of the node and the bot for a workflow of 1,000, against that for one of 100."""
-    loads = {f"{size:,} {what}": Load(6 * plan.seconds, 1, f"{what} {size}") for size in (100, 1_000)}
-    rounds = plan.alternate(loads, lambda side: python_bots.measure("stepper", loads[side]))
-    costs = {side: [(run["server_us"] + run["handler_us"]) / 1_000 for run in runs] for side, runs in rounds.items()}
+    small, large = loads = [Load(f"{size:,} {what}", users=1, text=f"{what} {size}") for size in (100, 1_000)]
+    rounds = plan.alternate(loads, lambda load: signet.ask(load, plan.seconds))
+    costs = {load: [(run["server_us"] + run["handler_us"]) / 1_000 for run in runs] for load, runs in rounds.items()}
     print_table(
         [
-            {"One workflow": side, "CPU ms": median(costs[side]), "p50 ms": median(column(rounds[side], "p50_ms"))}
-            for side in loads
+            {"One workflow": load.title, "CPU ms": median(costs[load]), "p50 ms": median(column(runs, "p50_ms"))}
+            for load, runs in rounds.items()
         ]
     )
-    small, large = (costs[side] for side in loads)
-    return ratios(large, small)
+    return Ratio(costs[large], costs[small])
 
 
 def run(plan: Plan) -> aims.Results:
-    return {
-        aims.ONE_WORKFLOW: requests.compare("stepper", plan, Load(3 * plan.seconds, 1, "steps 200")),
-        aims.MANY_WORKFLOWS: requests.compare("stepper", plan, Load(3 * plan.seconds, 50, "steps 20")),
-        aims.STEP_GROWTH: growth("steps", plan),
-        aims.FAN_OUT_GROWTH: growth("calls", plan),
-    }
+    with warmed_up(python_bots.over_websocket("stepper"), restate.running("stepper"), MANY, plan) as systems:
+        rates = compare(systems, [ONE, MANY], plan, "step")
+        return {
+            aims.ONE_WORKFLOW: rates[ONE],
+            aims.MANY_WORKFLOWS: rates[MANY],
+            aims.STEP_GROWTH: growth(systems[SIGNET], "steps", plan),
+            aims.FAN_OUT_GROWTH: growth(systems[SIGNET], "calls", plan),
+        }

@@ -5,7 +5,7 @@ import sys
 
 from . import aims
 from .deployed_bot import running
-from .figures import median, print_table, ratios, spread
+from .figures import Ratio, median, print_table, spread
 from .plan import Plan, say
 from .programs import in_build
 
@@ -49,10 +49,10 @@ def run(plan: Plan) -> aims.Results:
                 "Each turn changes": side,
                 "Changes/s": median(each),
                 "Min–max": spread(each),
-                "× state": median(ratios(each, rates[state]), 2),
+                "× state": str(Ratio(each, rates[state])),
             }
             for side, each in rates.items()
         ]
     )
     print(f"\nThe store holds {disk / 1e6:,.0f} MB, and the node uses {memory / 1e6:.1f} MB of memory besides it.")
-    return {aims.TABLE_ROW: ratios(rates[table], rates[state])} if plan.table_rows == Plan.table_rows else {}
+    return {aims.TABLE_ROW: Ratio(rates[table], rates[state])} if plan.table_rows == Plan.table_rows else {}
