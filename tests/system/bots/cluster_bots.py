@@ -1,9 +1,11 @@
 """Bots on the nodes of a test's cluster: their commands, their processes."""
+import contextlib
 import json
 import os
 import pathlib
 import signal
 
+from tests.system.support.admin import AdminError
 from tests.system.support.cluster import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -44,6 +46,6 @@ def wait_for_work(cluster, name, timeout=30):
         leader = next((each for each in cluster.members if each.replica().get("leads_surely")), None)
         if leader is None:
             return None
-        shown = bot(cluster, leader, "stats", name, check=False)
-        return leader if shown and shown.get("here", {}).get("host") == "ready" else None
+        with contextlib.suppress(AdminError):
+            return leader if leader.bot_stats(name).get("here", {}).get("host") == "ready" else None
     return wait_for(f"{name} to work", working, timeout)

@@ -22,6 +22,9 @@ def tell(actor: str, result: dict, **more: object) -> dict:
 
 
 class Inquiring(Operating):
+    def found_with_inquirer(self) -> None:
+        self.bot = self.found_with_bot(HERE / "inquirer.py")["identity"]
+
     def deploy(self, version: str = "1", timeout_ms: int = 600_000) -> None:
         source = (HERE / "inquirer.py").read_text().replace('VERSION = "1"', f"VERSION = {version!r}")
         (self.here / "inquirer.py").write_text(source.replace("600_000", str(timeout_ms)))
@@ -30,9 +33,9 @@ class Inquiring(Operating):
     def turn(self, who: str = "alice", **result: object) -> None:
         self.send(who, "inquirer", json.dumps(result))
 
-    def inspect(self, actor: str, *words: str) -> dict:
+    def inspect(self, actor: str, name: str, text: str = "") -> dict:
         """The operator's query."""
-        return json.loads(self.try_order("actor", "query", "inquirer", actor, *words, "--json").stdout)
+        return self.node.admin("/bots", "query", bot="inquirer", actor=actor, name=name, text=text)
 
     def letters(self) -> list[dict]:
-        return self.order("bot", "dead-letters", "inquirer")[0]
+        return self.node.dead_letters("inquirer")

@@ -3,7 +3,9 @@ import os
 import pathlib
 
 from tests.system.bots.cluster_bots import HERE
+from tests.system.support.node import Node
 from tests.system.support.talking import Talking
+from tests.system.support.templates import NodeTemplate, once
 from tests.system.support.visitors import batch
 
 PROGRAMS = {
@@ -18,6 +20,19 @@ class Juggling(Talking):
         self.bots = {
             name: bytes.fromhex(self.order("bot", "deploy", file)[-1]["identity"]) for name, file in PROGRAMS.items()
         }
+
+    def start_with_both(self):
+        """Starts a copy of a node on which both bots are deployed."""
+        template, bots = self.template_with_both()
+        self.node = self.enterContext(template.copy())
+        self.signet, self.bots = self.node.signet, dict(bots)
+
+    @once
+    def template_with_both(self):
+        with Node() as self.node:
+            self.signet = self.node.signet
+            self.deploy_both()
+            return NodeTemplate(self.node), self.bots
 
     def person(self, bot="juggler"):
         """A function that sends texts, and gives so many answers."""

@@ -8,9 +8,11 @@ import time
 
 from tests.system.client.signet_client import capnp, envelope, mqtt
 from tests.system.client.signet_client.client import ROLES, Client, LoginRefused
+from tests.system.support.scale import scaled
 
 LOST = (mqtt.Closed, mqtt.Timeout, LoginRefused, OSError, envelope.Refused, capnp.Malformed)
-AHEAD_MAX = 200  # wishes without an answer: on a busy machine people write faster than calls are answered
+# Messages without an answer: on a busy machine, people write faster than calls are answered.
+AHEAD_MAX = scaled(small=20, full=200)
 
 
 class Counting(threading.Thread):

@@ -69,10 +69,9 @@ class Sandboxed(Juggling):
         says(text, answers=0)
 
         def errors() -> list[str]:
-            letters = self.order("bot", "dead-letters", bot)[0]
-            return [each["error"] for each in letters if each["user"] == says.who]
+            return [each["error"] for each in self.node.dead_letters(bot) if each["user"] == says.who]
 
         return wait_for("the dead letter", errors, 60)[0]
 
     def wait_for_log(self, text: str) -> None:
-        wait_for(f"{text!r} in the log", lambda: text in self.shown("bot", "tail", "plain"))
+        wait_for(f"{text!r} in the log", lambda: text in self.node.bot_log_text("plain"))

@@ -4,24 +4,22 @@ import unittest
 
 from tests.system.bots.juggling import COULD_NOT, PROGRAMS, Juggling
 from tests.system.support.cluster import Cluster, wait_for
-from tests.system.support.node import Node, binary
+from tests.system.support.node import PROMPT_RETENTION, binary
 
 DEADLOCK = '{"sentence":"This call would deadlock: box/b calls box/a calls box/b"}'
 
 
 class ThreeNodes(Juggling):
     def test_rows_outlive_their_turns_and_reach_a_new_disk_and_go_with_their_person(self):
-        cluster = self.enterContext(Cluster("abc"))
+        cluster = self.enterContext(Cluster("abc", variables=PROMPT_RETENTION))
         self.signet, (self.node, other) = cluster.signet, cluster.followers()
         self.deploy_both()
         stays, goes = self.person(), self.person("pyjuggler")
         stays("tell a put 1 old", "tell a put 1 kept", "call py:a call cpp:b add 2")
         self.assertEqual(goes("tell cpp:a put 2 private", "call cpp:a list 9"), ["1=kept 2=private ."])
-        end = self.node.status()["replica"]["applied_index"]
         self.order("retention", "set", "--records", "1s", "--turns", "1s", "--read", "1s")
-        wait_for(
-            "the beginning moves", lambda: stays("call b put 1 x") and self.node.replica()["beginning_index"] > end, 60
-        )
+        stays("call b put 1 x")
+        self.wait_for_pruning()
         self.order("member", "erase", goes.who)
         other.stop()
         self.signet("recover", "--config", cluster.conf, "--name", other.name)
@@ -38,9 +36,7 @@ class ThreeNodes(Juggling):
 
 class OneNode(Juggling):
     def setUp(self):
-        self.node = self.enterContext(Node())
-        self.signet = self.node.signet
-        self.deploy_both()
+        self.start_with_both()
 
     def test_both_languages_do_the_same_and_replay(self):
         for bot in PROGRAMS:
@@ -88,7 +84,7 @@ class OneNode(Juggling):
     def test_failures_and_loops_are_told_and_all_letters_are_dealt_with_at_once(self):
         says = self.person("pyjuggler")
         self.assertEqual(says(*(f'tell {n} fail bu"g' for n in range(110)), "fail bug"), ["sorry"])
-        wait_for("the letters", lambda: self.order("bot", "stats", "pyjuggler")[0]["dead_letters"] == 111)
+        wait_for("the letters", lambda: self.node.bot_stats("pyjuggler")["dead_letters"] == 111)
         self.assertRegex(
             self.shown("bot", "tail", "pyjuggler"),
             r"(?s)attempt 2 failed, now a dead letter: bu.g.*juggler.py:\d+ in obey",
@@ -97,11 +93,14 @@ class OneNode(Juggling):
         self.assertIn("stopped by dead letter", self.shown("actor", "tail", "pyjuggler", "box/3"))
         self.order("bot", "config", "pyjuggler", "mended=yes")
         self.assertEqual(self.order("bot", "retry", "pyjuggler", "--all"), [{"letters": 111}])
-        wait_for("no letters", lambda: self.order("bot", "stats", "pyjuggler")[0]["dead_letters"] == 0)
+        wait_for("no letters", lambda: self.node.bot_stats("pyjuggler")["dead_letters"] == 0)
         says = self.person()
         says("fail bug", "loop")
         self.assertEqual(self.order("bot", "drop", "juggler", "--all"), [{"letters": 1}])
-        wait_for("a notice", lambda: "juggler is continuously replying to itself" in self.shown("status"), 120)
+        notice = "juggler is continuously replying to itself"
+        wait_for(
+            "a notice", lambda: notice in str(self.node.status()["problems"]) and notice in self.shown("status"), 120
+        )
 
     def test_what_is_wrong_with_a_deployment_is_said(self):
         here = self.node.directory

@@ -11,8 +11,7 @@ CANCELLED = "The invocation was cancelled."
 
 class CancelCommand(Inquiring):
     def setUp(self) -> None:
-        self.found("a")
-        self.deploy()
+        self.found_with_inquirer()
 
     def actor(self, name: str) -> dict:
         return json.loads(self.try_order("actor", "state", "inquirer", name, "--json").stdout)

@@ -6,6 +6,9 @@ import unittest
 from tests.system.bots.cluster_bots import BOTS, bot, deploy, kill_processes, wait_for_work
 from tests.system.bots.people import Counting
 from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.scale import scaled
+
+PAUSE_MS = scaled(small=100, full=20)  # between the batches of one person
 
 
 class Deploy(unittest.TestCase):
@@ -19,7 +22,7 @@ class Deploy(unittest.TestCase):
         return [(each.address, bytes.fromhex(each.node_key)) for each in self.cluster.members if each.running()]
 
     def people(self, count, who):
-        return [Counting(self.alive, who, seed) for seed in range(count)]
+        return [Counting(self.alive, who, seed, PAUSE_MS / 1000) for seed in range(count)]
 
     def wait_for_answers(self, people, more):
         before = [len(each.answers) for each in people]
@@ -79,7 +82,7 @@ class Deploy(unittest.TestCase):
         said = ("clock", "random", "order", "memory", "good")
         for text in said:
             self.cluster.signet("send", "--as", "zoe", "--to", "careless", text, "--node", member.url)
-        wait_for("all answers", lambda: bot(self.cluster, member, "state", "careless", "--user", "zoe")["turn"] == len(said), 20)
+        wait_for("all answers", lambda: member.bot_stats("careless")["turns"] == len(said), 20)
         done = self.cluster.signet("replay", "--bot", "careless", "--user", "zoe", "--data", member.data, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
         turns = done.stdout.split("turn ")[1:]

@@ -16,9 +16,12 @@ from tests.system.bots.cluster_bots import HERE, kill_processes
 
 from tests.system.support.cluster import wait_for
 from tests.system.support.operating import Operating
+from tests.system.support.scale import scaled
 
 EXAMPLES = HERE.parents[2] / "bots/python/examples"
-STEP_S, ACTORS = (0, 1_200) if os.environ.get("SIGNET_SMALL_SCALE") else (3, 10_000)
+STEP_S = scaled(small=0, full=3)
+ACTORS = scaled(small=1_200, full=10_000)
+READERS = scaled(small=600, full=10_000)  # whole pages of 200
 
 
 class Patterns(Operating):
@@ -53,10 +56,11 @@ class Patterns(Operating):
         self.send(who, self.bot, text)
 
     def replies(self, count, who="alice"):
-        return wait_for(f"{count} replies", lambda: len(got := self.inbox(who)) >= count and got, 200)
+        self.wait_for_messages(who, count, 200)
+        return self.inbox(who)
 
-    def permalink(self, who):
-        return json.loads(self.signet("id", "show", who, "--json").stdout)["permalink"]
+    def turns(self):
+        return self.node.bot_stats(self.bot)["turns"]
 
     def state(self, actor):
         return self.try_order("actor", "state", self.bot, actor).stdout
@@ -97,7 +101,7 @@ class Patterns(Operating):
         self.says("Oslo")
         wait_for("the step", lambda: self.requests)
         self.order("bot", "pause", "trip")  # so the cancellation is still waiting for its turn after the crash
-        self.order("bot", "cancel", "trip", "--user", self.permalink("alice"))
+        self.order("bot", "cancel", "trip", "--user", self.permalink_of("alice"))
         self.node.kill()
         self.serving(self.node)
         self.order("bot", "resume", "trip")
@@ -106,9 +110,9 @@ class Patterns(Operating):
 
     def test_an_approval_waits_through_a_restore(self):
         self.found("a")
-        self.deploy("approval", manager=self.permalink("bob"))
+        self.deploy("approval", manager=self.permalink_of("bob"))
         self.says("submit 7")
-        self.replies(1, "bob")
+        self.wait_for_messages("bob", 1)
         self.assertIn("waits for a signal of type Decide", self.state("expense/7"))
         self.order("backup", self.here / "backup")
         self.assertEqual(self.restore(self.here / "backup").returncode, 0)
@@ -130,27 +134,24 @@ class Patterns(Operating):
         self.found("abc")
         self.deploy("fan_out")
         self.says("1")
-        self.replies(1)
+        self.wait_for_messages("alice", 1)
         self.order("actor", "stop", "fan_out", "square/#0")
         self.says(str(ACTORS))
-        wait_for("many answers", lambda: self.order("bot", "stats", "fan_out")[0]["turns"] > 1.5 * ACTORS, 200)
+        wait_for("many answers", lambda: self.turns() > 1.5 * ACTORS, 200)
         self.kill_leader()
         self.order("actor", "resume", "fan_out", "square/#0")
         self.assertEqual(self.replies(2)[1], str(sum(number**2 for number in range(ACTORS))))
 
     def test_a_topic_reaches_each_subscriber_once(self):
-        def turns():
-            return self.order("bot", "stats", "topic")[0]["turns"]
-
         self.found("a")
         self.deploy("topic")
-        self.says(f"subscribe {ACTORS}")
-        paging = ACTORS // 200 + 1
-        wait_for("the subscriptions", lambda: turns() == 2 * ACTORS + paging, 200)
+        self.says(f"subscribe {READERS}")
+        paging = READERS // 200 + 1
+        wait_for("the subscriptions", lambda: self.turns() == 2 * READERS + paging, 200)
         self.says("publish hello")
         kill_processes(self.node)
-        wait_for("the posts", lambda: turns() == 3 * ACTORS + 2 * paging + 2, 200)
-        for number in 0, 200, ACTORS - 1:
+        wait_for("the posts", lambda: self.turns() == 3 * READERS + 2 * paging + 2, 200)
+        for number in 0, 200, READERS - 1:
             self.says(f"read {number}")
         self.assertEqual(self.replies(4), ["Published."] + ["hello"] * 3)
 
@@ -193,7 +194,7 @@ class Patterns(Operating):
         self.found("a")
         self.deploy(
             "mailing",
-            editor=self.permalink("alice"),
+            editor=self.permalink_of("alice"),
             smtp=self.serve(Smtp),
             list=" ".join(["gone@example.org", *addresses]),
         )
@@ -216,7 +217,7 @@ class Patterns(Operating):
         self.deploy("long_activity", source=self.serve(Source))
         self.says("start")
         wait_for("the connection", lambda: events)
-        self.assertIn("waits for a step", self.state("export/" + self.permalink("alice")))
+        self.assertIn("waits for a step", self.state("export/" + self.permalink_of("alice")))
         self.says("stop")
         wait_for("its end", lambda: "closed" in events)
         self.says("start")

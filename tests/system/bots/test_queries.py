@@ -27,13 +27,12 @@ class QueryTest(Inquiring):
         return client.messages(1)[0]["content"].decode()
 
     def bot_log(self) -> str:
-        return self.try_order("bot", "tail", "inquirer").stdout
+        return self.node.bot_log_text("inquirer")
 
 
 class OneNode(QueryTest):
     def setUp(self) -> None:
-        self.found("a")
-        self.deploy()
+        self.found_with_inquirer()
 
     def test_a_query_reads_a_suspended_and_paused_actor_and_writes_nothing(self) -> None:
         self.turn(mail=[tell("cell/x", {"state": "asleep", "rows": [{"key": "t/a", "value": 1}], **sleep()})])
@@ -84,13 +83,18 @@ class OneNode(QueryTest):
             done = self.try_talk("query", "inquirer", *words, "--as", "alice")
             return done.returncode, done.stdout, done.stderr
 
+        def query_as_operator(*words: str) -> dict:
+            return json.loads(self.try_order("actor", "query", "inquirer", *words, "--json").stdout)
+
         self.assertEqual(query("echo", "hello", "--actor", "cell/a,b"), (0, "cell/a\tb hello\n", ""))
         self.assertEqual(query("refuse", "No."), (1, "", "signet: the query was refused: No.\n"))
         self.assertEqual(query("refuse", "No.", "--json")[:2], (1, '{"refusal":"No."}\n'))
         self.assertIn('has no query "absent" for conversations', query("absent")[2])
         self.assertEqual(query("state", "--actor", "user/bob")[0], 73)
-        self.assertEqual(self.inspect("user/alice", "echo", "hello")["text"], "hello")
-        self.assertEqual(self.inspect("cell/x", "refuse", "No."), {"refusal": "No."})
+        self.assertEqual(query_as_operator("user/alice", "echo", "hello"), {"type": "text", "text": "hello"})
+        self.assertEqual(query_as_operator("cell/x", "refuse", "No."), {"refusal": "No."})
+        self.assertIn("is read-only", query_as_operator("cell/x", "result", '{"state": 1}')["failure"])
+        self.assertIn('has no query "absent"', query_as_operator("cell/x", "absent")["context"])
 
     def test_a_result_with_any_effect_fails_and_changes_nothing(self) -> None:
         for result in (
@@ -164,14 +168,15 @@ class OneNode(QueryTest):
 
     def test_queries_work_while_a_full_disk_blocks_writes(self) -> None:
         self.turn(state="kept")
-        wait_for("the state", lambda: self.inspect("user/alice", "state")["text"] == '"kept"')
+        alice = "user/" + self.permalink_of("alice")
+        wait_for("the state", lambda: self.inspect(alice, "state")["text"] == '"kept"')
         self.node.stop()
         self.cluster.settings["storage"]["free_bytes_min"] = min(4 * shutil.disk_usage(self.here).free, 1 << 40)
         self.cluster.write()
         self.node.start()
         message = ("send", "--as", "alice", "--to", "bob", "refused", "--json")
         wait_for("the full disk", lambda: "disk_full" in self.try_talk(*message).stdout)
-        self.assertEqual(self.inspect("user/alice", "state")["text"], '"kept"')
+        self.assertEqual(self.inspect(alice, "state")["text"], '"kept"')
         self.assertEqual(self.talk("query", "inquirer", "state", "--as", "alice")[0]["text"], '"kept"')
 
 

@@ -8,27 +8,15 @@ import unittest
 import unittest.mock
 
 from tests.system.support.cluster import Cluster, wait_for
-from tests.system.support.node import Node
+from tests.system.support.node import PROMPT_RETENTION, Node
+from tests.system.support.scale import scaled
 from tests.system.support.talking import Talking
 from tests.system.support.visitors import batch, count_stored
 
 
-class Folding(Talking):
-    def fold(self, node=None):
-        """Until all that is in the log now has been swept, and lies behind the beginning."""
-
-        def moved():
-            said = (node or self.node).status()
-            self.talk("id", "publish", "him")
-            return said and min(said["retention"]["folded_up_to"], said["replica"]["beginning_index"]) > end
-
-        end = self.node.status()["replica"]["applied_index"]
-        wait_for("the beginning moves", moved, 60)
-
-
-class ThreeNodes(Folding):
+class ThreeNodes(Talking):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster("abc"))
+        self.cluster = self.enterContext(Cluster("abc", variables=PROMPT_RETENTION))
         self.signet, (self.node, self.other) = self.cluster.signet, self.cluster.followers()
         self.meet()
         self.order("retention", "set", "--records", "1s", "--turns", "1s")
@@ -55,7 +43,7 @@ class ThreeNodes(Folding):
         self.talk("erase", "--as", "bob", "--inbox")
         self.send("alice", "bob", "stays")
         self.send("alice", "him", "x" * 50_000, "--count", 60)
-        self.fold()
+        self.wait_for_pruning()
         self.other.kill()
         self.signet("recover", "--config", self.cluster.conf, "--name", self.other.name)
         for failpoint in (
@@ -71,9 +59,9 @@ class ThreeNodes(Folding):
         wait_for("its vote", lambda: sum(each["voter"] for each in self.other.replica().get("members", ())) == 3)
         self.order("cluster", "transfer", self.other.name)
         self.node = self.other
-        self.assertEqual(self.inbox("bob"), ["gone"] * 40 + ["stays"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone"] * 40 + ["stays"])
         self.send("alice", "diary", "two")
-        wait_for("the bot remembers", lambda: "two after one" in self.inbox("alice"))
+        wait_for("the bot remembers", lambda: "two after one" in self.stored_inbox("alice"))
         self.assertFalse((self.other.data / "arriving").exists())
 
     def test_a_member_is_killed_at_every_step_and_holds_the_beginning_up_by_name(self):
@@ -99,12 +87,12 @@ class ThreeNodes(Folding):
             and f"blocked by node {self.other.name}" in str(self.node.status()["problems"]),
         )
         self.other.start()
-        self.fold(self.other)
+        self.wait_for_pruning(self.other)
 
     def test_the_leader_is_compacted_under_its_clients(self):
-        self.send("alice", "bob", "x" * 20_000, "--count", 1000)
+        self.send("alice", "bob", "x" * 20_000, "--count", scaled(small=400, full=1000))
         self.talk("erase", "--as", "bob", "--inbox")
-        self.fold()
+        self.wait_for_pruning()
         leader = self.cluster.leader()
         author, reader = self.attach(leader), self.attach(leader)
         lane, sent = author.lane(reader.identity.permalink), 0
@@ -118,9 +106,9 @@ class ThreeNodes(Folding):
         self.assertLess(sizes["after_bytes"], sizes["before_bytes"] / 4)
 
 
-class OneNode(Folding):
+class OneNode(Talking):
     def setUp(self):
-        self.node = self.enterContext(Node())
+        self.node = self.enterContext(Node(variables=PROMPT_RETENTION))
         self.signet, self.here = self.node.signet, self.node.directory
         self.meet()
 
@@ -134,7 +122,7 @@ class OneNode(Folding):
         self.order("backup", "before")
         self.talk("erase", "--as", "bob", "--index", gone["index"])
         self.order("retention", "set", "--records", "1s")
-        self.fold()
+        self.wait_for_pruning()
         self.assertNotIn(gone["index"], [each["index"] for each in self.node.log()])
 
         (self.here / "later").write_text(json.dumps(self.talk("seal", kept["index"], "--as", "alice")[-1]))
@@ -174,7 +162,7 @@ class OneNode(Folding):
             wait_for("a cut", lambda: self.node.status()["replica"]["beginning_waits_for"])
             self.talk("seal", self.send("alice", "bob", "time passes")["index"], "--as", "alice")
             self.assertEqual(self.node.status()["replica"]["beginning_index"], 0)
-        self.fold()
+        self.wait_for_pruning()
 
 
 if __name__ == "__main__":

@@ -13,8 +13,10 @@ import unittest
 
 from tests.system.support.cluster import Cluster, wait_for
 from tests.system.support.forensics import count_marks
-from tests.system.support.node import Node, javascript
+from tests.system.support.node import PROMPT_RETENTION, Node, javascript
+from tests.system.support.scale import scaled
 from tests.system.support.talking import Talking
+from tests.system.support.templates import NodeTemplate, once
 from tests.system.support.visitors import batch, count_stored
 
 MARK, KEPT = "mark-7f3a91", "kept-52c0e8"
@@ -34,7 +36,7 @@ def stored(node):
 
 class ThreeNodes(Talking):
     def setUp(self):
-        self.cluster = self.enterContext(Cluster("abc"))
+        self.cluster = self.enterContext(Cluster("abc", variables=PROMPT_RETENTION))
         self.signet, (self.node, self.other) = self.cluster.signet, self.cluster.followers()
 
     def tearDown(self):
@@ -51,18 +53,19 @@ class ThreeNodes(Talking):
             self.signet("id", "publish", "alice", "--node", each.url)
         with_profile = javascript(PROFILE, self.node.url, MARK)
         self.send("bob", "alice", KEPT, "--privacy", "off")
-        for _ in range(10):
+        rounds = scaled(small=3, full=10)
+        for _ in range(rounds):
             sent = self.send("him", "alice", MARK, "--count", 50, "--privacy", "off")
             self.send("alice", "him", MARK, "--count", 50, "--privacy", "off")
         for who, text in (("bob", "one"), ("him", MARK), ("him", "fail " + MARK)):
             self.send(who, "diary", text)
-        wait_for("a dead letter", lambda: MARK in str(self.order("bot", "dead-letters", "diary")), 60)
+        wait_for("a dead letter", lambda: MARK in str(self.node.dead_letters("diary")), 60)
         seal = self.talk("seal", sent["index"], "--as", "alice", "--wait", 30)[-1]
         (here / "seal").write_text(json.dumps(seal))
         (here / "head").write_text(self.signet("seal", "head", "--data", self.node.data).stdout)
         self.cluster.wait_until_all_follow()
         before = {each: (each.data / "data.mdb").read_bytes() for each in self.cluster.members}
-        self.assertGreater(min(count_marks(each.data, MARK.encode()) for each in before), 1000)
+        self.assertGreater(min(count_marks(each.data, MARK.encode()) for each in before), 100 * rounds)
 
         self.other.kill()
         begun = time.monotonic()
@@ -82,9 +85,9 @@ class ThreeNodes(Talking):
         self.signet("seal", "verify", "seal")
         self.assertEqual(self.talk("seal", sent["index"], "--as", "alice")[-1], seal)
         self.send("bob", "alice", "goes on")
-        self.assertEqual(self.inbox("alice"), [KEPT, *["gone"] * 500, "goes on"])
+        self.assertEqual(self.stored_inbox("alice"), [KEPT, *["gone"] * 50 * rounds, "goes on"])
         self.send("bob", "diary", "two")
-        wait_for("the bot remembers the others", lambda: "two after one" in self.inbox("bob"))
+        wait_for("the bot remembers the others", lambda: "two after one" in self.stored_inbox("bob"))
         self.assertRaisesRegex(RuntimeError, "banned", self.send, "him", "alice", "back")
         self.assertRaisesRegex(RuntimeError, "not_for_here", self.send, "alice", "him", MARK)
         self.assertEqual(sum(each["erased"] for each in self.order("member", "list")), 2)
@@ -98,7 +101,7 @@ class ThreeNodes(Talking):
         )
 
     def test_under_load_what_is_over_goes_and_nothing_else(self):
-        life, load = int(os.environ.get("LIFE_S", 2)), int(os.environ.get("LOAD_S", 8))
+        life, load = int(os.environ.get("LIFE_S", 2)), int(os.environ.get("LOAD_S", scaled(small=5, full=8)))
         self.order(
             "retention", "set", "--read", f"{life}s", "--unread", f"{2 * life}s", "--events", f"{life}s", "--yes"
         )
@@ -135,9 +138,15 @@ class ThreeNodes(Talking):
 
 class OneNode(Talking):
     def setUp(self):
-        self.node = self.enterContext(Node(echo=True))
+        self.node = self.enterContext(self.template().copy())
         self.signet = self.node.signet
-        self.meet()
+
+    @once
+    def template(self):
+        with Node(echo=True, variables=PROMPT_RETENTION) as self.node:
+            self.signet = self.node.signet
+            self.meet()
+            return NodeTemplate(self.node)
 
     def tearDown(self):
         self.assertEqual(self.node.stop(), 0)
@@ -149,17 +158,17 @@ class OneNode(Talking):
             RuntimeError, "no such message of yours", self.talk, "erase", "--as", "him", "--index", oops["index"]
         )
         self.talk("erase", "--as", "alice", "--index", oops["index"])
-        self.assertEqual(self.inbox("bob"), ["gone", "late"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone", "late"])
         wait_for("the acknowledgement", lambda: self.node.status()["rows"]["cursors"])
         which = ("--index", late["index"], "--link", late["link"])
         self.assertRaisesRegex(RuntimeError, "--ask", self.talk, "erase", "--as", "alice", *which)
         self.talk("erase", "--as", "alice", *which, "--ask", "bob")
         told = self.signet("inbox", "--as", "bob", "--node", self.node.url).stdout
         self.talk(*told.partition("agree: signet ")[2].replace("NAME", "bob").split())
-        self.assertEqual(self.inbox("bob"), ["gone", "gone", "signet.erase"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone", "gone", "signet.erase"])
         self.talk("erase", "--as", "bob", "--inbox")
         self.send("alice", "bob", "new")
-        self.assertEqual(self.inbox("bob"), ["gone"] * 3 + ["new"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone"] * 3 + ["new"])
 
     def test_a_message_ends_also_before_a_bot_has_seen_it(self):
         self.order("bot", "pause", "echo")
@@ -167,7 +176,7 @@ class OneNode(Talking):
         self.send("alice", "echo", "lasts", "--ttl", "1h")
         wait_for("its end", lambda: stored(self.node)[0].get("gone"))
         self.order("bot", "resume", "echo")
-        wait_for("the bot goes on", lambda: "lasts" in self.inbox("alice"))
+        wait_for("the bot goes on", lambda: "lasts" in self.stored_inbox("alice"))
         self.assertNotIn(MARK, self.inbox("alice"))
 
     def test_finished_turns_go_and_the_one_that_is_remembered_stays(self):
@@ -193,7 +202,7 @@ class OneNode(Talking):
         self.node.kill()
         self.assertLess(self.order("compact")[0]["after_bytes"], 1_000_000)
         self.node.start()
-        self.assertEqual(self.inbox("bob"), ["gone"] * 500 + ["stays"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone"] * 500 + ["stays"])
 
     def test_a_full_store_lets_go_and_takes_messages_again(self):
         self.node.stop()
@@ -249,12 +258,12 @@ class OneNode(Talking):
         }
         for _ in range(2):
             self.node.start()
-            self.assertEqual(self.inbox("bob"), ["waits"])
+            self.assertEqual(self.stored_inbox("bob"), ["waits"])
             self.assertIn("contents expire 7 days late", str(self.node.status()["problems"]))
             self.node.kill()
         self.node.start()
         self.order("clock", "accept")
-        wait_for("its end", lambda: self.inbox("bob") == ["gone"])
+        wait_for("its end", lambda: self.stored_inbox("bob") == ["gone"])
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ import signet_bot
 import signet_testing
 from tests.system.client.signet_client.client import Timeout
 from tests.system.client.signet_client.files import FILE, File
+from tests.system.support.admin import AdminError
 from tests.system.support.node import Node, make_certificate
 from tests.system.support.visitors import ROLES, Client, codes, envelope
 
@@ -258,6 +259,9 @@ class RealNode:
     def order(self, *words):
         return json.loads(self.node.signet(*words, "--data", self.node.data, "--json").stdout.splitlines()[-1])
 
+    def admin(self, action, **fields):
+        return self.node.admin("/bots", action, bot=self.name, **fields)
+
     def person(self, name):
         self.people[name] = types.SimpleNamespace(identity=envelope.Identity(), lane=None, is_erased=False, position=0)
         self.connect(name, True)
@@ -306,25 +310,28 @@ class RealNode:
         return [(each["content"].decode(), (each["reply_to"] or b"").hex()) for each in new]
 
     def query(self, name, actor, text):
-        words = ("actor", "query", self.name, actor, name, text, "--data", self.node.data, "--json")
-        done = self.node.signet(*words, check=False)
-        answer = json.loads(done.stdout or "{}")
+        try:
+            answer = self.admin("query", actor=actor, name=name, text=text)
+        except AdminError as why:
+            return f"error: {why}"
         if "refusal" in answer:
             return "refused: " + answer["refusal"]
-        return answer["text"] if done.returncode == 0 else "error: " + done.stdout + done.stderr
+        return "error: " + answer["failure"] if "failure" in answer else answer["text"]
 
     def cancel(self, actor):
         self.order("bot", "cancel", self.name, *self.options_for(actor))
 
     def letters(self):
-        return [(each["letter"], each["actor"], each["error"]) for each in self.order("bot", "dead-letters", self.name)]
+        return [(each["letter"], each["actor"], each["error"]) for each in self.admin("dead-letters")]
 
     def retry(self, letter):
-        done = self.node.signet("bot", "retry", self.name, letter, "--data", self.node.data, check=False)
-        assert done.returncode == 0 or "cannot be retried" in done.stderr, done.stderr
+        try:
+            self.admin("retry", letter=letter)
+        except AdminError as why:
+            assert "cannot be retried" in str(why), why
 
     def drop(self, letter):
-        self.order("bot", "drop", self.name, letter)
+        self.admin("drop", letter=letter)
 
     def erase(self, name):
         self.people[name].is_erased = True
@@ -332,14 +339,14 @@ class RealNode:
 
     def deploy(self, release):
         if self.release != release:
-            self.order("bot", "rollback", self.name, "--release", self.releases[release])
+            self.admin("release", index=self.releases[release])
         self.release = release
 
     def move(self):
         self.order("bot", "move", self.name, "--all")
 
     def configure(self, name, text):
-        self.order("bot", "config", self.name, f"{name}={text}")
+        self.admin("configure", set={name: text})
 
     def wait(self, ms):
         time.sleep(ms / 1000)
@@ -365,7 +372,8 @@ class RealNode:
 
     def close(self):
         self.disconnect_people()
-        self.order("bot", "drop", self.name, "--all")
+        if self.letters():
+            self.order("bot", "drop", self.name, "--all")
 
 
 class PythonNode(RealNode):
