@@ -66,10 +66,10 @@ add_subdirectory(actors)
 add_subdirectory(gateway)
 add_subdirectory(tools/cli)
 
-# The simulator and the storage tests spend their time in these libraries. The others take too long to optimise.
+# The simulator and the tests of storage and bots spend their time in these libraries. The others take too long to optimise.
 # This must not depend on SIGNET_TESTS: tools/demo builds without the tests, and its program is the one that they run.
 if(SIGNET_QUICK_BUILD AND SIGNET_TEST_HOOKS)
-  foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions)
+  foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions signet_bot_turn signet_bot)
     target_compile_options(${library} PRIVATE -O1)
   endforeach()
   set(optimised_templates tests/support/optimised_templates.cpp)

@@ -46,7 +46,7 @@ function(signet_add_bot name)
   target_link_libraries(${name} PRIVATE ${name}_objects Signet::bot_main)
   if(NOT SIGNET_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     set_target_properties(${name} PROPERTIES SIGNET_ONE_FILE ON)
-    target_link_options(${name} PRIVATE -static-pie $<$<NOT:$<CONFIG:Debug>>:-s>)
+    target_link_options(${name} PRIVATE -static-pie LINKER:--gc-sections $<$<NOT:$<CONFIG:Debug>>:-s>)
   endif()
 
   if(bot_MODULE)

@@ -14,7 +14,7 @@ target_link_libraries(signet_bot_turn PUBLIC signet_bytes
 
 # signet_bot: what a bot is written against.
 signet_compile_schemas(schemas ${CMAKE_CURRENT_SOURCE_DIR}/signet/dialogue.capnp ${CMAKE_CURRENT_SOURCE_DIR}/kept.capnp)
-set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON)  # not our writing
+set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w)  # not our writing
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp waits.cpp wait_group.cpp requests.cpp query.cpp
   effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp recorded_settings.cpp equal_values.cpp
@@ -45,5 +45,4 @@ add_library(signet_bot_module STATIC module.cpp)
 target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::bot_module ALIAS signet_bot_module)
 
-signet_compile_by_room(signet_bot_turn)
-signet_precompile(signet_bot capnp/dynamic.h nlohmann/json.hpp)
+signet_compile_by_room(signet_bot_turn signet_bot signet_bot_main)
