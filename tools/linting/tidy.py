@@ -14,7 +14,6 @@ import shlex
 import subprocess
 import tempfile
 
-UNIT_TEST_GROUPS = pathlib.Path("tests/CMakeLists.txt")
 FLAGS = [
     "-std=c++20",
     "-w",
@@ -30,19 +29,29 @@ FLAGS = [
 ]
 
 
-def groups_of_unit_tests() -> dict[str, str]:
-    """Maps each unit test that the build compiles together with others to the name of its group."""
-    declared = re.findall(r"^signet_compile_together\((\w+) ([^)]+)\)", UNIT_TEST_GROUPS.read_text(), re.M)
-    return {f"tests/unit/{module}/{name}_test.cpp": names for module, names in declared for name in names.split()}
+def unity_files_of(build: str) -> dict[str, str]:
+    """Maps each source that the build compiles together with others to the file that includes them."""
+    commands = json.loads(pathlib.Path(build, "compile_commands.json").read_text())
+    return {
+        os.path.relpath(source): each["file"]
+        for each in commands
+        if "/Unity/" in each["file"]
+        for source in re.findall(r'#include "(.*)"', pathlib.Path(each["file"]).read_text())
+    }
 
 
-def units_of(files: list[str]) -> list[list[str]]:
-    """Files that the build compiles as one are read as one, because most of the time goes into headers."""
-    groups = groups_of_unit_tests()
+def units_of(files: list[str], build: str) -> list[list[str]]:
+    """Files that the build compiles as one are read as one, because most of the time goes into library headers.
+
+    Any other file is read with the sources of its directory. Only in the directories of tests do names conflict.
+    """
+    unity_files = unity_files_of(build)
+    of_directory = {os.path.dirname(source): unit for source, unit in sorted(unity_files.items())}
     units = collections.defaultdict(list)
     for file in files:
+        directory = os.path.dirname(file)
         is_test = file.startswith(("tests/unit/", "tests/fuzz/"))
-        units[groups.get(file, file) if is_test else os.path.dirname(file)].append(file)
+        units[unity_files.get(file, file if is_test else of_directory.get(directory, directory))].append(file)
     return sorted(units.values(), key=len, reverse=True)
 
 
