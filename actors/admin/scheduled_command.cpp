@@ -1,6 +1,7 @@
 #include "actors/admin/scheduled_command.hpp"
 
 #include "messages/util/json_input.hpp"
+#include "messages/util/test_periods.hpp"
 #include "storage/setup/bucket_variables.hpp"
 
 #include <spdlog/spdlog.h>
@@ -9,7 +10,7 @@ namespace signet {
 namespace {
 
 /// A takeover happens in the bucket, so the node learns of it only by trying again.
-constexpr std::int64_t takeover_retry_s = 10;
+constexpr std::uint32_t takeover_retry_ms = 10'000;
 
 bool advises_takeover(const std::optional<admin::problem>& problem) {
   return problem && problem->what.find("signet bucket take-over") != std::string::npos;
@@ -33,7 +34,7 @@ void scheduled_command::start(std::vector<std::string> words, const node_setting
 nlohmann::json scheduled_command::poll(const backup_settings& settings, steady_ms now) {
   const auto ended = child_.wait();
   if (!ended) {
-    if (is_running() && advises_takeover(problem()) && now >= due_ + std::uint64_t{takeover_retry_s} * 1'000)
+    if (is_running() && advises_takeover(problem()) && now >= due_ + std::uint64_t{takeover_retry_ms})
       set_problem({}); // ownership is checked first, so this attempt is uploading
     return {};
   }
@@ -62,6 +63,7 @@ void scheduled_command::take_failure(const std::string& why, const backup_settin
   if (!awaits_takeover || !advises_takeover(problem()))
     spdlog::error("{} problem=\"{}\"", event_, why);
   set_problem(std::move(failed));
+  const std::int64_t takeover_retry_s = test_period_ms("SIGNET_TEST_TAKEOVER_RETRY_MS", takeover_retry_ms) / 1'000;
   schedule(now, std::min(awaits_takeover ? takeover_retry_s : retry_s_, settings.interval_s));
 }
 

@@ -1,6 +1,7 @@
 #include "gateway/core/inbox_window.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
+#include "messages/util/test_periods.hpp"
 
 #include <cassert>
 
@@ -11,7 +12,11 @@ constexpr std::size_t cache_bytes_max = 4 << 20;
 /// A message may be erased or expire at the node, so a copy must not be handed out much later. The documented
 /// 10 s are this time in the connection, this time in the cache, and 2 s in an HTTP request.
 constexpr std::chrono::seconds cache_lifetime{4};
-constexpr std::chrono::seconds receiver_keep_alive_period{10}, receiver_idle_max{60};
+constexpr std::chrono::seconds receiver_keep_alive_period{10};
+
+std::chrono::milliseconds receiver_idle_max() {
+  return std::chrono::milliseconds{test_period_ms("SIGNET_TEST_RECEIVER_IDLE_MS", 60'000)};
+}
 
 bool ignores_message(const account_config& account, const received& what) {
   if (what.message.author.empty())
@@ -221,7 +226,7 @@ void inbox_window::finish_saving(const status& how) {
 }
 
 void inbox_window::note_failure(const error& why) {
-  if (outstanding_.size() >= client_core::inbox::unacknowledged_max)
+  if (outstanding_.size() >= test_period_ms("SIGNET_TEST_UNACKNOWLEDGED_MAX", client_core::inbox::unacknowledged_max))
     log_warning("too_many_unacknowledged", context_.subject(),
                 log_field("next", "acknowledge the inbox with QoS 1 or over HTTP, or discard a sender's messages with "
                                   "signet gateway set --ignore from/SENDER/#"));
@@ -306,7 +311,7 @@ void inbox_window::tick() {
   if (now > cache_expires_)
     drop_cache();
   const bool has_work = is_running_ || is_cursor_behind_ || !waiters_.empty() || !to_save_.empty() || !sought_.empty();
-  if (consumers_.is_empty() && !has_work && now > last_used_ + receiver_idle_max)
+  if (consumers_.is_empty() && !has_work && now > last_used_ + receiver_idle_max())
     close_receiver();
 }
 
