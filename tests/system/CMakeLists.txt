@@ -45,8 +45,9 @@ signet_python_test(client proofs 240)
 signet_python_test(client watching 240)
 set_property(TEST system_watching APPEND PROPERTY ENVIRONMENT "SIGNET_MENACE=$<TARGET_FILE:menace>")
 
-# mosquitto_pub and mosquitto_sub, Paho for Python, MQTT.js over WebSocket (npm ci of a locked version).
+# mosquitto_pub and mosquitto_sub, Paho for Python, MQTT.js over WebSocket.
 signet_python_test(stock stock 400)
+set_tests_properties(system_stock PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The client library for JavaScript: by itself, and against a real node. Its npm packages are installed in its own directory.
 set(javascript_tests "${PROJECT_SOURCE_DIR}/clients/javascript/tests/run")

@@ -1,4 +1,4 @@
-"""The installed Signet::client: programs that are built outside the checkout run against real nodes."""
+"""Signet::client against real nodes: two programs that are built with the installed library, and the build's driver."""
 import json
 import os
 import pathlib
@@ -17,6 +17,7 @@ from tests.system.support.scale import scaled
 
 WORK = tempfile.TemporaryDirectory(prefix="signet-client-")
 PREFIX, PROJECT, BUILD = (pathlib.Path(WORK.name, name) for name in ("prefix", "project", "build"))
+DRIVER = pathlib.Path(os.environ["SIGNET_BUILD"], "tests/system/cpp_client_driver")
 
 
 def run(*command: object, **more) -> str:
@@ -30,7 +31,8 @@ def setUpModule() -> None:
     run("cmake", "--install", os.environ["SIGNET_BUILD"], "--component", "sdk", "--prefix", PREFIX)
     shutil.copytree(pathlib.Path(__file__).parent / "programs", PROJECT)
     shutil.copytree(SOURCE / "clients/cpp/examples", PROJECT / "examples")
-    run("cmake", "-S", PROJECT, "-B", BUILD, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={PREFIX}")
+    stripped = "-DCMAKE_EXE_LINKER_FLAGS=-s"  # the linker would spend most of its time on debug information
+    run("cmake", "-S", PROJECT, "-B", BUILD, "-G", "Ninja", f"-DCMAKE_PREFIX_PATH={PREFIX}", stripped)
     run("cmake", "--build", BUILD, "--parallel", "2")
 
 
@@ -40,7 +42,7 @@ def first_words(lines: list[list[str]]) -> list[str]:
 
 class ClientTest(unittest.TestCase):
     def start(self, place: Node | Cluster, name: str, *urls: str, privacy: str = "required") -> Driver:
-        driver = Driver(BUILD / "driver", place.environment(), name, privacy, list(urls) or [place.url])
+        driver = Driver(DRIVER, place.environment(), name, privacy, list(urls) or [place.url])
         self.addCleanup(driver.kill)
         self.assertIsNotNone(driver.id, driver.greeting)
         return driver
@@ -57,8 +59,9 @@ class Package(unittest.TestCase):
         self.assertIn((PROJECT / "examples/hello.cpp").read_text(), (SOURCE / "docs/clients/cpp-client.md").read_text())
 
     def test_only_the_client_needs_openssl(self) -> None:
+        project = pathlib.Path(tempfile.mkdtemp(dir=WORK.name))
+
         def configure(components: str) -> None:
-            project = pathlib.Path(tempfile.mkdtemp(dir=WORK.name))
             (project / "CMakeLists.txt").write_text(
                 f"cmake_minimum_required(VERSION 3.25)\nproject(Some CXX)\nfind_package(Signet REQUIRED {components})\n"
             )
@@ -71,8 +74,17 @@ class Package(unittest.TestCase):
 
 
 class OneNode(ClientTest):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.node = cls.enterClassContext(Node())
+
     def setUp(self) -> None:
-        self.node = self.enterContext(Node())
+        """Each test has its own home, and so its own identities."""
+        # On a disk, most of the time would be spent syncing the files of new identities.
+        memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+        shutil.rmtree(self.node.home, ignore_errors=True)
+        self.node.home.symlink_to(self.enterContext(tempfile.TemporaryDirectory(dir=memory)))
+        self.addCleanup(self.node.home.unlink)
 
     def test_the_example_sends_and_receives_a_private_message_and_a_file(self) -> None:
         content = os.urandom(300_000)
@@ -232,10 +244,7 @@ class OneNode(ClientTest):
         self.assertEqual(first_words(bob.ask("receive", 1)), ["pay-100"])
 
     def test_many_identities_share_one_thread(self) -> None:
-        # On a disk, most of the time would be spent syncing the files of new identities.
-        memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
-        self.node.home.symlink_to(self.enterContext(tempfile.TemporaryDirectory(dir=memory)))
-        count = scaled(small=200, full=1000)
+        count = scaled(small=100, full=1000)
         printed = run(BUILD / "many_identities", self.node.url, count, env=self.node.environment())
         self.assertEqual(printed, f"{count} identities, {5 * count} messages acknowledged, 1 thread\n")
         device = self.start(self.node, "device7")

@@ -2,16 +2,15 @@
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import threading
-import time
 import unittest
 
 from tests.system.client.signet_client import envelope
 from tests.system.client.signet_client.client import Client
-from tests.system.support.node import Node
+from tests.system.support.node import SOURCE, Node
+from tests.system.support.processes import wait_for
 
 import paho.mqtt.client as paho
 
@@ -24,13 +23,14 @@ INBOX, OUTBOX, RECEIPTS = "signet/v1/inbox", "signet/v1/outbox", "signet/v1/rece
 os.environ["MALLOC_MMAP_THRESHOLD_"] = "131072"
 
 
-class Stock(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.node = Node(echo=True)
-        cls.addClassCleanup(cls.node.__exit__, None, None, None)
-        cls.node.start()
+def setUpModule():
+    Stock.node = node = unittest.enterModuleContext(Node(echo=True))
+    node.signet("id", "new", "first")  # a lookup needs a login
+    node.signet("id", "publish", "first", "--node", node.url)
+    node.signet("id", "show", "echo", "--node", node.url)  # fetched and kept: `decode` has no network
 
+
+class Stock(unittest.TestCase):
     def setUp(self):
         """Two published people of this test's own."""
         tag = self.id().rsplit(".", 1)[1].replace("test_", "").replace("_", "-")[:40]
@@ -38,7 +38,6 @@ class Stock(unittest.TestCase):
         for name in (self.alice, self.bob):
             self.node.signet("id", "new", name)
             self.node.signet("id", "publish", name, "--node", self.node.url)
-        self.node.signet("id", "show", "echo", "--node", self.node.url)  # fetched and kept: `decode` has no network
 
     def token(self, name, *options):
         return json.loads(self.node.signet("token", "--as", name, "--json", "--node", self.node.url, *options).stdout)
@@ -130,17 +129,22 @@ class StandingStill(Stock):
     """mosquitto_sub, stopped by SIGSTOP: it neither reads nor closes, and more waits for it than may be on its way."""
     batches, each, size = 60, 5, 190_000  # far more than the freed buffers that the node keeps
 
+    @classmethod
+    def setUpClass(cls):
+        cls.node = cls.enterClassContext(Node({"test.output_stalled_ms": 5_000}))
+
     def reader(self):
         """Its positions and contents, as they come. It logs in again by itself (with MQTT 5 it ends when it is told why)."""
         t = self.token(self.bob, "--reusable", "--ttl", "3600")
         line = ["mosquitto_sub", "-h", "127.0.0.1", "-p", str(self.node.ports["mqtt"]), "-V", "mqttv311", "-k", "10",
-                "-i", t["client_id"], "-u", t["user"], "-P", t["password"], "-q", "1", "-t", INBOX, "-F", "%x"]
-        process = subprocess.Popen(line, stdout=subprocess.PIPE, text=True)
+                "-i", t["client_id"], "-u", t["user"], "-P", t["password"], "-q", "1", "-t", INBOX, "-N", "-F", "%l\\n%p"]
+        process = subprocess.Popen(line, stdout=subprocess.PIPE)
         who, got = bytes.fromhex(t["user"]), {}
 
         def read():
-            for payload in process.stdout:
-                for message in envelope.read_delivery(bytes.fromhex(payload), who, self.node.cluster, lambda *_: True):
+            for length in process.stdout:
+                payload = process.stdout.read(int(length))
+                for message in envelope.read_delivery(payload, who, self.node.cluster, lambda *_: True):
                     got.setdefault(message["position"], message["content"])
         thread = threading.Thread(target=read)
         thread.start()
@@ -154,13 +158,7 @@ class StandingStill(Stock):
         return process, who, got
 
     def attached(self):
-        return json.loads(self.node.signet("status", "--data", self.node.data, "--json").stdout)["sessions"]["attached"]
-
-    def wait_for(self, condition, what, seconds=120):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, what)
-            time.sleep(0.5)
+        return self.node.status()["sessions"]["attached"]
 
     def test_a_client_that_stands_still_is_let_go_and_finds_everything_when_it_goes_on(self):
         sender = Client(self.node.address, envelope.Identity(), node_key=self.node.node_key)
@@ -175,7 +173,7 @@ class StandingStill(Stock):
         process, who, got = self.reader()
         lane, aside = sender.lane(who), sender.lane(sender.identity.permalink)
         send(lane, 0)
-        self.wait_for(lambda: len(got) == self.each, "the first messages do not come")
+        wait_for("the first messages", lambda: len(got) == self.each, 120)
         for _ in range(5):
             send(aside, 0)  # what the node needs for sending is not what this is about
         self.assertEqual(self.attached(), 2)
@@ -184,11 +182,11 @@ class StandingStill(Stock):
         for batch in range(1, self.batches):
             send(lane, batch * self.each)
         # Whichever comes first: it takes nothing, if the buffers of both sockets are full, or it says nothing.
-        self.wait_for(lambda: self.attached() == 1, "it is still connected")
+        wait_for("the end of its connection", lambda: self.attached() == 1, 120)
         count = self.batches * self.each
         self.assertLess(self.node.memory() - before, count * self.size // 2, "what waits for it is held in memory")
         process.send_signal(signal.SIGCONT)
-        self.wait_for(lambda: len(got) == count, "messages are missing")
+        wait_for("all messages", lambda: len(got) == count, 120)
         self.assertEqual([int(got[position][:6]) for position in range(1, count + 1)], list(range(count)))
 
 
@@ -244,19 +242,10 @@ class Paho(Stock):
 
 
 class MqttJs(Stock):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.scripts = cls.node.directory / "mqttjs"
-        shutil.copytree(HERE.parents[0] / "mqttjs", cls.scripts, ignore=shutil.ignore_patterns("node_modules"))
-        done = subprocess.run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts", "--loglevel=error"],
-                              cwd=cls.scripts, capture_output=True, text=True, timeout=240)
-        if done.returncode:
-            raise RuntimeError("npm ci: " + done.stdout + done.stderr)
-
     def attach(self, **order):
         """Runs attach.js to its end. Returns its lines."""
-        done = subprocess.run(["node", "attach.js"], cwd=self.scripts, capture_output=True, text=True, timeout=60,
+        done = subprocess.run(["node", HERE.parent / "mqttjs/attach.js"], capture_output=True, text=True, timeout=60,
+                              env={**os.environ, "NODE_PATH": str(SOURCE / "clients/javascript/node_modules")},
                               input=json.dumps({"url": self.node.ws, "subscribe": [RECEIPTS, INBOX], "publish": [],
                                                 "count": 0, "version": 5, **order}))
         lines = [json.loads(line) for line in done.stdout.splitlines()]
