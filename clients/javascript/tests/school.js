@@ -1,8 +1,8 @@
-// Marked private messages among 30 people at several nodes, a tenth of them in a group. Half way keys are renewed, a first phone is
+// Marked private messages among PEOPLE people (8 or more) at several nodes, a tenth of them in a group. Half way keys are renewed, a first phone is
 // removed, the group gets another admin and name, and somebody leaves.
 // Fails unless each device has read what it should, and nothing else opens with its keys.
 //
-//   node school.js MARK COUNT URL…
+//   node school.js MARK PEOPLE COUNT URL…
 import assert from 'node:assert/strict'
 import { Signet, memoryStore } from 'signet-client'
 import { keyNamedIn, openBox } from '../src/box.js'
@@ -11,7 +11,8 @@ import { Receiver } from '../src/receiver.js'
 import { attempt, textOf } from '../src/values.js'
 import { next, until } from './support.js'
 
-const [mark, count, ...urls] = process.argv.slice(2)
+const [mark, size, count, ...urls] = process.argv.slice(2)
+const staying = size - 1
 
 /** Every box that was delivered to anybody: what a node could give to a thief. */
 const boxes = new Map()
@@ -33,7 +34,7 @@ async function join(options) {
   return me
 }
 const people = []
-while (people.length < 30) people.push(await join())
+while (people.length < size) people.push(await join())
 const laptop = await join({ identity: await people[1].addDevice() })
 await next(laptop, 'history')
 let { id, members } = await people[0].createGroup(
@@ -49,8 +50,8 @@ await Promise.all([heard, laptop.setContact(people[0].permalink, mark)])
 async function talk(first, end) {
   const sending = []
   for (let i = first; i < end; ++i) {
-    const from = people[i % 29]
-    const to = i % 10 === 0 ? id : people[((i % 29) + 1 + (i % 7)) % 30].permalink
+    const from = people[i % staying]
+    const to = i % 10 === 0 ? id : people[((i % staying) + 1 + (i % 7)) % size].permalink
     const readers = to === id ? members : [from.permalink, to]
     for (const { me, expected } of devices)
       if (me.isConnected && readers.includes(me.permalink)) expected.push(`${mark} ${i}`)
@@ -67,9 +68,9 @@ people[1] = laptop
 await people[0].changeGroup(id, { promote: [people[2].permalink], name: `${mark} renamed` })
 await until(() => people[2].groups[0].admins.length === 2)
 await people[2].changeGroup(id, { demote: [people[0].permalink], name: `${mark} renamed again` })
-await people[29].leaveGroup(id)
+await people[staying].leaveGroup(id)
 await Promise.all(people.map((me) => me.renewKey()))
-await until(() => people.slice(0, 29).every(({ groups }) => groups[0].members.length === 29))
+await until(() => people.slice(0, staying).every(({ groups }) => groups[0].members.length === staying))
 members = laptop.groups[0].members
 await talk(count / 2, Number(count))
 

@@ -9,11 +9,12 @@ from unittest import mock
 
 from tests.system.bucket.fake_s3 import FakeS3
 from tests.system.bucket.s3_protocol import KEY_ID, SECRET, Bucket
-from tests.system.support.cluster import AdminConnection
+from tests.system.support.admin import AdminConnection
 from tests.system.support.commands import temporary_directory
-from tests.system.support.node import Node
+from tests.system.support.node import PROMPT_RETENTION, Node
 from tests.system.support.operating import Operating
 from tests.system.support.processes import wait_for
+from tests.system.support.templates import NodeTemplate, once
 
 Finished = subprocess.CompletedProcess[str]
 MARKER = "plaintext-marker"
@@ -38,14 +39,23 @@ class BucketCase(Operating):
 
     def new_node(self, settings: dict[str, object] | None = None) -> Node:
         """It is not started."""
-        node = Node({"storage.free_percent_min": 0, **(settings or {})})
+        node = Node({"storage.free_percent_min": 0, **(settings or {})}, variables=PROMPT_RETENTION)
         self.addCleanup(node.__exit__, None, None, None)
         return node
 
-    def start_node(self, settings: dict[str, object] | None = None) -> None:
-        self.node = self.new_node(settings).start()
+    @once
+    def template_with_people(self) -> NodeTemplate:
+        self.node = self.new_node().start()
         self.signet = self.node.signet
         self.meet()
+        return NodeTemplate(self.node)
+
+    def start_node(self, settings: dict[str, object] | None = None) -> None:
+        """Starts a copy of the template, so a setting that only a new cluster reads has no effect."""
+        template = self.template_with_people()
+        self.node = self.new_node(settings)
+        template.copy_to([self.node])
+        self.signet = self.node.start().signet
 
     def attach(self, content: bytes, name: str = "file") -> dict[str, Any]:
         (self.here / name).write_bytes(content)
@@ -90,7 +100,7 @@ class BucketCase(Operating):
         """The next backup deletes all that exist now."""
         due_ms = time.time() * 1000 + 1000
         self.order("retention", "set", "--backups", "1s", "--yes")
-        wait_for("the TTL", lambda: self.order("retention", "show")[0]["sure_ms"] > due_ms)
+        wait_for("the TTL", lambda: self.node.status()["retention"]["sure_ms"] > due_ms)
 
     def restored_copy(self, location: str = "") -> Node:
         copy = self.new_node()
@@ -120,7 +130,7 @@ class BucketCase(Operating):
         self.deploy_diary(self.here)
         self.send("alice", "bob", MARKER, "--privacy", "off")
         self.send("alice", "diary", "before")
-        wait_for("the bot's reply", lambda: self.inbox("alice"))
+        self.wait_for_messages("alice", 1)
         large, small = MARKER.encode() + os.urandom(large_bytes), MARKER.encode() * 100
         index = self.attach(large, MARKER + ".txt")["index"]
         self.attach(small)
@@ -130,7 +140,7 @@ class BucketCase(Operating):
         """The newest backup holds the keys of self.node."""
         self.assertFalse(any(MARKER.encode() in name.encode() + content for name, content in self.stored().items()))
         self.restore_every_node(self.location, keys_of=self.node)
-        self.assertEqual(self.inbox("bob")[0], MARKER)
+        self.assertEqual(self.stored_inbox("bob")[0], MARKER)
         self.assertTrue(self.saved("bob") == sorted(files))
         self.send("alice", "diary", "later")
-        wait_for("the bot's state", lambda: "later after before" in self.inbox("alice"))
+        wait_for("the bot's state", lambda: "later after before" in self.stored_inbox("alice"))

@@ -9,6 +9,9 @@ from tests.system.support.cluster import Member
 from tests.system.support.commands import Workspace, binary
 from tests.system.support.node import make_certificate
 from tests.system.support.processes import free_ports
+from tests.system.support.scale import scaled
+
+SHORT_PERIODS = {"SIGNET_TEST_RECORDS_APART_MS": "1000", "SIGNET_TEST_TAKEOVER_RETRY_MS": "2000"}
 
 
 class Machine(Member):
@@ -20,9 +23,8 @@ class Machine(Member):
     def environment(self):
         ports = {"LISTEN_MQTT": self.mqtt, "LISTEN_MQTTS": self.mqtts, "ADMIN_LISTEN": self.metrics}
         listeners = {f"SIGNET_{key}": f"127.0.0.1:{port}" for key, port in ports.items()}
-        return (
-            Workspace.environment(self) | listeners | {"SIGNET_LISTEN_WSS": "", "SIGNET_STORAGE_FREE_PERCENT_MIN": "0"}
-        )
+        settings = {"SIGNET_LISTEN_WSS": "", "SIGNET_STORAGE_FREE_PERCENT_MIN": "0"}
+        return Workspace.environment(self) | listeners | settings | scaled(small=SHORT_PERIODS, full={})
 
     def install_certificate(self):
         made = make_certificate(self.directory)

@@ -6,13 +6,14 @@ import unittest
 
 from tests.system.bucket.bucket_case import MARKER, BucketCase, wait_for
 from tests.system.bucket.s3_protocol import KEY_ID, SECRET
+from tests.system.support.scale import scaled
 
 
 class Disaster(BucketCase):
     def test_a_cluster_is_restored_from_the_bucket_and_the_passphrase_alone(self) -> None:
         self.open_bucket("nightly copies/ü+&=%20", versioned=True)
         self.key.write_text("a passphrase that is kept elsewhere\n")
-        nodes = self.found("abc")
+        nodes = self.found(scaled(small="ab", full="abc"))  # each restore derives the key from the passphrase
         erased, large, small = self.fill_with_markers(9 << 20)
         head = self.backup("--with-keys")
 

@@ -12,10 +12,11 @@ from collections.abc import Callable
 from unittest import mock
 
 from tests.system.bucket.bucket_case import BucketCase
-from tests.system.bucket.fake_s3 import Answer, FakeS3, Request, document, error
+from tests.system.bucket.fake_s3 import PAGE_KEYS, Answer, FakeS3, Request, document, error
 from tests.system.bucket.s3_protocol import KEY_ID, SECRET
 from tests.system.support.commands import binary
 from tests.system.support.node import make_certificate
+from tests.system.support.scale import scaled
 
 ABANDONED_RUN = "00000001-20200101T000000Z-0123456789abcdef"
 
@@ -73,8 +74,10 @@ class Faults(BucketCase):
     def test_cleanup_reads_every_page_and_deletes_nothing_after_an_incomplete_listing(self) -> None:
         os.environ["AWS_MAX_ATTEMPTS"] = "1"
         self.attach(os.urandom(1000))
+        self.fake.page_keys = scaled(small=50, full=PAGE_KEYS)
+        count = self.fake.page_keys + 1
         for self.fake.versioned in (False, True):
-            for number in range(1001):
+            for number in range(count):
                 self.fake.store(f"{self.prefix}data/{ABANDONED_RUN}/{number}", b"left by a failed run")
             stuck = b"<IsTruncated>true</IsTruncated>"
             for directory, damage in (
@@ -91,7 +94,7 @@ class Faults(BucketCase):
                 )
                 self.assert_refused(self.try_backup("--without-files"), 0, "were not all deleted")
                 self.assertEqual(
-                    sum(ABANDONED_RUN in key and bool(self.fake.newest(key)) for key in self.fake.objects), 1001
+                    sum(ABANDONED_RUN in key and bool(self.fake.newest(key)) for key in self.fake.objects), count
                 )
             self.server.intercept = lambda request: None
             self.backup("--without-files")

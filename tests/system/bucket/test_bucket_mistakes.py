@@ -32,7 +32,7 @@ class ClusterSecret(FileBucketCase):
         self.assertNotIn("cluster.seed", self.restore_every_node(with_secret)[-1].stderr)
         (self.cluster.home / "clusters.json").unlink()  # the node keys are new
         self.send("alice", "diary", "again")
-        wait_for("the bot's reply", lambda: self.inbox("alice"))
+        self.assertTrue(self.inbox("alice", "--limit", 1, "--wait", 60))
         self.assertNotIn("cluster secret", self.urgent_problems())
 
     def test_the_new_secret_of_a_single_node_does_not_count(self) -> None:

@@ -61,6 +61,8 @@ class Disaster(MachinesCase):
 
     def erase_and_wait(self, who, erasures):
         self.order("member", "erase", self.signet("id", "show", who, "--permalink").stdout.strip())
+        saved = f"recovery_record_saved erasures={erasures}"
+        wait_for(saved, lambda: any(saved in each.words() for each in self.machines), 60)
         wait_for(
             "the recovery record",
             lambda: [each["erasures"] for each in self.catalog("recovery_record")] == [erasures],
@@ -76,7 +78,7 @@ class Disaster(MachinesCase):
         self.start_gateway()
         self.deploy_diary(self.client.directory)
         self.send("alice", "diary", "before")
-        wait_for("the bot's reply", lambda: self.inbox("alice"))
+        self.assertTrue(self.inbox("alice", "--limit", 1, "--wait", 60))
         self.send("him", "bob", "erased-marker", "--privacy", "off")
         self.attach(content := os.urandom(100_000))
         by_hand = "backup", self.location, "--data", "a", "--config", "cluster.conf"
@@ -133,7 +135,8 @@ class Disaster(MachinesCase):
         self.node.conf.write_text(config)
         self.start_all()
         wait_for("a verified backup", lambda: "backup_verified" in self.node.words(), 60)
-        wait_for("the recovery record", lambda: self.catalog("recovery_record"), 60)
+        wait_for("the recovery record", lambda: "recovery_record_saved" in self.node.words(), 60)
+        self.assertTrue(self.catalog("recovery_record"))
         self.node.lose_disk()
         restore = "restore", self.location, "--config", "cluster.conf", "--passphrase-file", self.key, "--json"
         link_key = lines(self.node.signet(*restore))[-1]["link_key"]

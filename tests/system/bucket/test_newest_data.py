@@ -3,7 +3,6 @@ import copy
 import os
 import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 from tests.system.bucket.fake_s3 import Answer, FakeS3
 from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
@@ -97,14 +96,17 @@ class NewestData(FileBucketCase):
             copied.objects = copy.deepcopy(copied.objects)
         c.start(AWS_ENDPOINT_URL=f"http://127.0.0.1:{other.server_port}")
         self.serving(c)
+        self.wait_for_bucket(c, cause="")
+        author = self.person(c)
+        split = self.file_of(author, 1000)
+        split.begin(author)
+        split.put(author, 0, len(split.blocks))
+        wait_for("the problem", lambda: "they use different buckets" in self.bucket_status(c).get("problem", ""))
+        self.attach(b"shared")
         (self.here / "split").write_bytes(os.urandom(1000))
-        with ThreadPoolExecutor() as pool:
-            sending = pool.submit(
-                self.signet, "send", "--as", "him", "--to", "bob", "--file", "split", "--node", c.url, check=False
-            )
-            wait_for("the problem", lambda: "they use different buckets" in self.bucket_status(c).get("problem", ""))
-            self.attach(b"shared")
-            self.assertNotEqual(sending.result().returncode, 0)
+        words = "send", "--as", "him", "--to", "bob", "--file", "split", "--node", c.url, "--timeout", 1
+        self.assertNotEqual(self.signet(*words, check=False).returncode, 0)
+        self.assertEqual(split.send(author, author.who), "fileMissing")
         self.assertEqual(self.saved("bob"), [b"shared"])
 
     def try_recover(self, node, *words):

@@ -9,35 +9,37 @@ from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
 from tests.system.bucket.s3_protocol import KEY_ID, SECRET
 from tests.system.support.node import SOURCE
 
+PART_BYTES = 8 << 20
+
 
 class Providers(FileBucketCase):
-    def use(self, provider):
+    def use(self, provider, parts=2):
         self.open_bucket()
         self.contents = self.server.buckets[self.bucket.name] = provider()
-        self.start_node(self.settings())
-        self.wait_for_bucket(cause="")
-        content = os.urandom(17 << 20)
+        self.start_in_bucket()
+        self.meet()
+        content = os.urandom((parts - 1) * PART_BYTES + (1 << 20))
         self.attach(content)
         first = self.backup("--with-keys")
         self.assert_intact()
         self.wait_for_eviction()
         self.assertTrue(self.saved("bob") == [content])
+        self.assertGreater(self.stored_bytes(), 2 * len(content))
         return first
 
     def stored_bytes(self):
         with self.server.lock:
             return sum(len(each or "") for versions in self.contents.objects.values() for each in versions.values())
 
-    def assert_erasure_empties(self, provider):
-        first = self.use(provider)
-        self.assertGreater(self.stored_bytes(), 34 << 20)
+    def assert_erasure_empties(self, provider, parts=2):
+        first = self.use(provider, parts)
         self.order("member", "erase", self.signet("id", "show", "alice", "--permalink").stdout.strip())
         self.expire_existing_backups()
         self.assertEqual([f"{self.location}/{name}" for name in self.backup("--with-keys")["deleted"]], [first["file"]])
         wait_for("the deletion of all versions", lambda: self.stored_bytes() < 1 << 20)
 
     def test_r2(self):
-        self.assert_erasure_empties(providers.R2)
+        self.assert_erasure_empties(providers.R2, parts=3)  # it compares the sizes of all parts but the last
 
     def test_google(self):
         self.assert_erasure_empties(providers.GoogleWithVersions)

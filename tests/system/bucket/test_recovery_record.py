@@ -4,6 +4,7 @@ import time
 import unittest
 
 from tests.system.bucket.file_bucket_case import FileBucketCase, wait_for
+from tests.system.support.scale import scaled
 
 
 class RecoveryRecord(FileBucketCase):
@@ -15,10 +16,12 @@ class RecoveryRecord(FileBucketCase):
         self.start_node()
         self.config = self.here / "saved.conf"
         self.config.write_text(f'[node]\ndata = "{self.restored}"\n')
+        self.next_second = 0
 
     def backup_with_record(self, *words):
-        time.sleep(1)  # In a directory, the second is the name of a backup.
+        wait_for("another second", lambda: time.time() > self.next_second)  # it is the name of a backup in a directory
         done = self.try_backup("--config", self.config, *words)
+        self.next_second = int(time.time()) + 1
         self.assertEqual(done.returncode, 0, done.stderr)
         return max(self.here.glob("backups/*.backup"))
 
@@ -94,7 +97,10 @@ class ScheduledRecord(FileBucketCase):
         self.open_bucket()
         self.directory = self.here / "backups"
         self.directory.mkdir()
-        self.start_node({"backup.location": str(self.directory), "backup.passphrase_file": str(self.key)})
+
+    def start_schedule(self, hooks=None):
+        schedule = {"backup.location": str(self.directory), "backup.passphrase_file": str(self.key)}
+        self.start_node(schedule | (hooks or {}))
         for event in "backup_uploaded", "recovery_record_saved":
             wait_for(event, lambda: event in self.node.words(), 60)
 
@@ -105,15 +111,20 @@ class ScheduledRecord(FileBucketCase):
         wait_for("the notice", lambda: text in str(self.node.status()["problems"]), 60)
 
     def test_a_volume_that_was_not_mounted_gets_the_erasures_that_it_has_missed(self):
+        self.start_schedule(scaled(small={"test.records_apart_ms": 1_000}, full={}))
         volume = self.directory.rename(self.here / "volume")
         self.directory.mkdir()
         self.order("member", "erase", self.signet("id", "show", "him", "--permalink").stdout.strip())
         self.wait_for_notice("had vanished")
+        saved = "recovery_record_saved erasures=1"
+        count = wait_for("the record on the wrong disk", lambda: self.node.words().count(saved), 60)
         self.directory.rename(self.here / "mount point")
         volume.rename(self.directory)
-        wait_for("the erasure", lambda: time.sleep(1) or "erasure list (1)" in self.verify(), 120)
+        wait_for("the next record", lambda: self.node.words().count(saved) > count, 120)
+        wait_for("the erasure", lambda: "erasure list (1)" in self.verify(), 120)
 
     def test_the_newest_backup_has_the_current_retention_rules(self):
+        self.start_schedule()
         for count, ttl in enumerate(("30d", "forever"), 2):
             self.order("retention", "set", "--unread", ttl, "--yes")
             wait_for("a new backup", lambda: self.node.words().count("backup_uploaded") >= count, 60)
@@ -121,6 +132,7 @@ class ScheduledRecord(FileBucketCase):
             self.assertEqual("--unread 30" in self.signet("restore", self.directory, *words).stdout, ttl == "30d")
 
     def test_a_new_recovery_secret_is_used_at_once_and_reported(self):
+        self.start_schedule()
         self.key.write_text("# the new secret\ncorrect horse battery\n")
         self.wait_for_notice("has several lines")
         self.signet("encryption", "new-key", self.here / "new.key")

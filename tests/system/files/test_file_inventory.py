@@ -8,6 +8,7 @@ import unittest
 
 from tests.system.support.cluster import wait_for
 from tests.system.support.operating import Operating, flip, whole_files
+from tests.system.support.templates import ClusterTemplate, once
 
 
 def token_in(text):
@@ -15,13 +16,27 @@ def token_in(text):
 
 
 class Copies(Operating):
+    @once
+    def template_with_file(self):
+        self.found("abc")
+        content = self.send_file("alice", "bob")
+        return ClusterTemplate(self.cluster), content
+
+    def start_with_file(self, scrub_interval_s):
+        """Three nodes with a file from Alice to Bob. Returns its contents."""
+        template, content = self.template_with_file()
+        cluster = template.copy()
+        cluster.settings["storage"]["scrub_interval_s"] = scrub_interval_s
+        self.operate(cluster)
+        return content
+
     def verified(self):
         said = json.loads(self.try_order("cluster", "files", "--json").stdout)
         return {each["node"]: each["verified"] for each in said["nodes"]}
 
     def test_the_scrub_replaces_damage_that_nobody_reads(self):
-        a, b, c = self.found("abc", scrub_interval_s=1)
-        self.send_file("alice", "bob")
+        self.start_with_file(scrub_interval_s=1)
+        a, b, c = self.cluster.members
         for node, at in (b, 20_000), (c, 90_000):
             flip(whole_files(node)[0], at)
         wait_for("both notice", lambda: all("file_damaged" in each.words() and whole_files(each) for each in (b, c)))
@@ -30,8 +45,8 @@ class Copies(Operating):
             each.verify()
 
     def test_a_node_that_has_lost_its_keys_fetches_its_files_again(self):
-        a, b, c = self.found("abc", scrub_interval_s=0)
-        content = self.send_file("alice", "bob")
+        content = self.start_with_file(scrub_interval_s=0)
+        a, b, c = self.cluster.members
         c.stop()
         shutil.rmtree(c.data / "keys")
         c.link_key = json.loads(self.signet("recover", "--config", self.cluster.conf, "--name", "c", "--json").stdout)[
@@ -47,8 +62,8 @@ class Copies(Operating):
         self.assertEqual(self.saved("bob"), [content])
 
     def test_a_removal_waits_for_files_and_the_operator_can_accept_a_named_loss(self):
-        a, b, c = self.found("abc", scrub_interval_s=0)
-        self.send_file("alice", "bob")
+        self.start_with_file(scrub_interval_s=0)
+        a, b, c = self.cluster.members
         name = whole_files(a)[0].name
         c.stop()
         for each in a, b:  # both copies have the name and the length of a good one
@@ -71,9 +86,7 @@ class Copies(Operating):
         self.assertEqual((read.returncode, json.loads(read.stdout)["file"]["problem"]), (1, "not_found"))
 
     def test_a_copy_that_an_operator_puts_back_is_served_and_fetched(self):
-        nodes = self.found("abc", scrub_interval_s=0)
-        content = self.send_file("alice", "bob")
-        wait_for("all copies", lambda: all(whole_files(each) for each in nodes))
+        content, nodes = self.start_with_file(scrub_interval_s=0), self.cluster.members
         path = whole_files(nodes[0])[0]
         kept = path.read_bytes()
         for each in nodes:
@@ -84,8 +97,8 @@ class Copies(Operating):
         self.assertEqual(self.saved("bob"), [content])
 
     def test_a_removal_goes_on_when_the_copies_are_there(self):
-        a, b, c = self.found("abc", scrub_interval_s=0)
-        content = self.send_file("alice", "bob")
+        content = self.start_with_file(scrub_interval_s=0)
+        a, b, c = self.cluster.members
         for each in a, b:
             flip(whole_files(each)[0], 50_000)
         self.order("cluster", "remove", "c")
@@ -118,7 +131,7 @@ class OneNode(Operating):
         self.deploy_python(self.here, "mirror", MIRROR)
         for who in "alice", "him":
             self.send_file(who, "mirror", size=1000 * len(who))
-            wait_for("the reply", lambda who=who: self.inbox(who))
+            self.wait_for_messages(who, 1)
 
         def sizes():
             with contextlib.suppress(FileNotFoundError):

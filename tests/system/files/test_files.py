@@ -10,12 +10,13 @@ from tests.system.client.signet_client.client import FILE
 from tests.system.client.signet_client.files import File
 from tests.system.files.filing import Filing, on_disk
 from tests.system.support.cluster import wait_for
-from tests.system.support.node import Node
+from tests.system.support.node import PROMPT_RETENTION, Node
 
 
 class OneNode(Filing):
     def start(self, **storage):
-        self.node = self.enterContext(Node({"storage." + key: value for key, value in storage.items()}))
+        settings = {"storage." + key: value for key, value in storage.items()}
+        self.node = self.enterContext(Node(settings, variables=PROMPT_RETENTION))
         self.signet = self.node.signet
         return self.person(), self.person()
 
@@ -236,7 +237,7 @@ class OneNode(Filing):
         for file, words in (("large", "at most 100000 bytes"), ("none", "No such file"), (".", "pack a directory")):
             with self.assertRaisesRegex(RuntimeError, words):
                 self.send("alice", "bob", "--file", file)
-        self.assertEqual(self.inbox("bob"), [])
+        self.assertEqual(self.stored_inbox("bob"), [])
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ import unittest
 from tests.system.files.filing import Filing, on_disk
 from tests.system.support.cluster import wait_for
 from tests.system.support.node import binary
+from tests.system.support.scale import scaled
 
 
 def own_memory(process):
@@ -34,7 +35,9 @@ class Transfers(Filing):
         self.three_nodes(file_bytes_max=2**31)
         self.order("member", "quota", "--bytes-per-day", "unlimited", "--inbox-bytes", "unlimited")
         self.here, self.nodes, self.draw = self.cluster.directory, self.cluster.members, random.Random(19)
-        for who in ("alice", *"12345"):
+
+    def add_people(self, readers):
+        for who in ("alice", *map(str, range(1, readers + 1))):
             self.signet("id", "new", "p" + who)
             self.talk("inbox", "--as", "p" + who, "--wait", 0)
 
@@ -62,7 +65,9 @@ class Transfers(Filing):
             each.stop()
             self.assertEqual(each.verify()["files"], count)
 
-    def test_a_large_file_to_five_while_the_leader_is_killed_twice(self):
+    def test_a_large_file_to_several_readers_while_the_leader_is_killed_twice(self):
+        readers = scaled(small=3, full=5)  # each node serves at least one
+        self.add_people(readers)
         megabytes, idle = int(os.environ.get("MB", 70)), min(own_memory(each.process) for each in self.nodes)
         self.write("film", megabytes)
         kills_at, most = [megabytes * 2e6 / 3, megabytes * 1e6 / 3], {"node": 0, "client": 0}
@@ -79,10 +84,10 @@ class Transfers(Filing):
                     leader = self.cluster.leader()
                     leader.kill(), leader.start()
                     process.send_signal(signal.SIGCONT)
-                time.sleep(0.005)
+                time.sleep(0.005 if kills_at else 0.02)
             self.assertEqual(process.returncode, 0)
 
-        for number in range(1, 6):
+        for number in range(1, readers + 1):
             watch(
                 self.begin(
                     self.node, "send", "--as", "palice", "--to", f"p{number}", "--file", "film", "--privacy", "required"
@@ -98,7 +103,7 @@ class Transfers(Filing):
             shutil.rmtree(self.here / "saved")
         self.end_with(1)
         print(
-            f"{megabytes} MB, equal at five readers, once on each node; a node took {most['node']:.0f} MB above idle, a client {most['client']:.0f} in all"
+            f"{megabytes} MB, equal at {readers} readers, once on each node; a node took {most['node']:.0f} MB above idle, a client {most['client']:.0f} in all"
         )
         self.assertTrue(not kills_at and max(most.values()) < 50)
 
@@ -127,6 +132,7 @@ class Transfers(Filing):
                 return
 
     def test_kills_lose_nothing_and_leave_nothing_half_there(self):
+        self.add_people(1)
         killed, names = collections.Counter(), set()
         while killed.total() < int(os.environ.get("KILLS", 8)):
             names.add(name := str(len(names)))

@@ -9,6 +9,7 @@ from tests.system.gateway.described_http import Client
 from tests.system.gateway.gateway_fixture import Account
 from tests.system.gateway.mqtt_device import V5, V311, Device, MqttTest, mqtt
 from tests.system.support.processes import wait_for
+from tests.system.support.scale import scaled
 
 
 class Delivery(MqttTest):
@@ -186,17 +187,21 @@ class Delivery(MqttTest):
         self.assertIn(f"topic={json.dumps('from/bob/' + kind)} ", line)
 
     def test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded(self) -> None:
+        # In both forms, the messages exceed the gateway's cache of 4 MiB, so the new setting makes it read them again.
+        limit, count, text = scaled(small=(1_024, 1_200, "x" * 5_000), full=(65_536, 68_000, "x"))
+        self.addCleanup(self.gateway.restart)
+        self.gateway.restart(**scaled(small={"SIGNET_TEST_UNACKNOWLEDGED_MAX": str(limit)}, full={}))
         account = self.add_account()
         self.gateway.add_person("mallory")
-        self.gateway.send(account.name, "x", "--count", 68_000, "--privacy", "off", author="mallory")
+        self.gateway.send(account.name, text, "--count", count, "--privacy", "off", author="mallory")
         self.gateway.send(account.name, "wanted")
         reader = self.subscriber(account, "from/bob")
         self.gateway.wait_for_log("too_many_unacknowledged", account.name, "--ignore")
-        self.assertGreaterEqual(self.gateway.metrics()["messages_unacknowledged"], 65_536)
+        self.assertGreaterEqual(self.gateway.metrics()["messages_unacknowledged"], limit)
         reader.ping()
         self.assertEqual(reader.deliveries, [])
         self.gateway.command("gateway", "set", account.name, "--ignore", "from/mallory/#")
-        wait_for("the discarding", lambda: self.gateway.metrics()["messages_ignored_total"] >= 68_000, 120)
+        wait_for("the discarding", lambda: self.gateway.metrics()["messages_ignored_total"] >= count, 120)
         self.assertEqual(reader.read(), [("from/bob", b"wanted")])
 
     def test_the_contents_of_an_expired_message_are_not_delivered(self) -> None:

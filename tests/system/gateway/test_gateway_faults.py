@@ -495,7 +495,7 @@ class Erasure(FaultTest):
         return clock
 
     def test_a_slow_subscriber_gets_what_a_faster_one_has_acknowledged(self) -> None:
-        clock, account = self.restart_with_clock_file(), self.client().account
+        clock, account, sender = self.restart_with_clock_file(), self.client().account, self.client()
         fast, _stalled, *slow = devices = [
             Device(self.gateway.ports["mqtt"], account, props={"receive_maximum": 1}) for _ in range(4)
         ]
@@ -503,7 +503,7 @@ class Erasure(FaultTest):
             self.addCleanup(device.close)
             device.subscribe(f"{prefix}from/#")
         for number in range(20):
-            self.gateway.send(account.name, str(number))
+            sender.post(account.name, b"%d" % number)
         sent = fast.read(20)
         fast.ping()
         self.gateway.wait_for_log("readers_overlap", account.name)

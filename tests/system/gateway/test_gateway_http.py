@@ -1,6 +1,7 @@
 """The gateway's HTTP interface. The client validates every response against the OpenAPI description."""
 
 import concurrent.futures
+import contextlib
 import dataclasses
 import http.client
 import json
@@ -8,6 +9,7 @@ import os
 import random
 import re
 import resource
+import socket
 import subprocess
 import time
 import unittest
@@ -451,11 +453,15 @@ class Limits(HttpTest):
             self.skipTest("this user may not open enough descriptors")
         client = self.client()
         self.gateway.restart()
-        connections = [client.connect() for _ in range(12_288)]
-        for each in connections:
-            self.addCleanup(each.close)
-            each.request("DELETE", "/v1/inbox/invalid", headers=client.login)  # logs in, and needs no node
-            each.getresponse().read()
+        login = client.head_of("DELETE", "/v1/inbox/invalid")  # logs in, and needs no node
+        connections = []
+        for _ in range(12_287):
+            connections.append(self.enterContext(client.open_socket()))
+            connections[-1].sendall(login)
+            self.assertEqual(connections[-1].recv(12, socket.MSG_WAITALL), b"HTTP/1.1 400")
+        connections.append(self.enterContext(contextlib.closing(client.connect())))
+        connections[-1].request("DELETE", "/v1/inbox/invalid", headers=client.login)
+        connections[-1].getresponse().read()
         self.assertRaises(ConnectionError, client.request, "GET", "/healthz")
         self.gateway.wait_for_log("connection_refused", "http_connections")
         self.assertLessEqual(self.gateway.threads(), 64)

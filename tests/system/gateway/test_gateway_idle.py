@@ -5,6 +5,7 @@ import unittest
 from tests.system.gateway.described_http import Client
 from tests.system.gateway.mqtt_device import PUBCOMP, PUBREC, PUBREL, V311, MqttTest, mqtt
 from tests.system.support.processes import wait_for
+from tests.system.support.scale import scaled
 
 UNSUBSCRIBE, UNSUBACK = 10, 11
 
@@ -15,16 +16,21 @@ class IdleInbox(MqttTest):
         worker.subscribe(topic_filter, qos=qos)
         self.gateway.send(account.name, "job")
         (job,) = worker.take(acknowledge=False)
-        worker.send(mqtt.packet(UNSUBSCRIBE, b"\0\x09" + mqtt.data(topic_filter), 2))
-        worker.expect(UNSUBACK)
         return worker, job["id"]
 
+    def wait_until_tracked(self, count):
+        wait_for(f"{count} tracked", lambda: self.gateway.metrics()["messages_unacknowledged"] == count, 180)
+
     def test_a_worker_can_acknowledge_long_after_it_has_unsubscribed(self):
-        accounts = self.add_account(), self.add_account()
-        shared, first = self.take_last_job(accounts[0], "$share/workers/from/#", 1)
-        persistent, second = self.take_last_job(accounts[1], "from/#", 2)
-        for count in 2, 0:
-            wait_for(f"{count} tracked", lambda: self.gateway.metrics()["messages_unacknowledged"] == count, 180)
+        self.gateway.restart(**scaled(small={"SIGNET_TEST_RECEIVER_IDLE_MS": "1000"}, full={}))
+        accounts, filters = (self.add_account(), self.add_account()), ("$share/workers/from/#", "from/#")
+        shared, first = self.take_last_job(accounts[0], filters[0], 1)
+        persistent, second = self.take_last_job(accounts[1], filters[1], 2)
+        self.wait_until_tracked(2)
+        for worker, topic_filter in zip((shared, persistent), filters):
+            worker.send(mqtt.packet(UNSUBSCRIBE, b"\0\x09" + mqtt.data(topic_filter), 2))
+            worker.expect(UNSUBACK)
+        self.wait_until_tracked(0)
         shared.answer(mqtt.PUBACK, first)
         shared.ping()
         persistent.answer(PUBREC, second)

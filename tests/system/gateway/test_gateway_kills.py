@@ -5,13 +5,15 @@ With GATEWAY_KILLS=20, each carries 10,000 in each direction, and the bridge kee
 
 import concurrent.futures
 import os
+import time
 import unittest
 
 from tests.system.gateway.gateway_fixture import GatewayTest, wait_for
 from tests.system.gateway.stock_clients import MOSQUITTO, Bridge, MqttJs, Paho
 from tests.system.support.processes import poll
+from tests.system.support.scale import scaled
 
-KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), 500
+KILLS, MESSAGES_PER_KILL = int(os.environ.get("GATEWAY_KILLS", 2)), scaled(small=150, full=500)
 
 
 class Kills(GatewayTest):
@@ -47,7 +49,7 @@ class Kills(GatewayTest):
             with concurrent.futures.ThreadPoolExecutor(len(self.clients)) as pool:
                 work = [pool.submit(self.carry, each, numbers) for each in self.clients]
                 while self.gateway.metrics()[metric] == before and not all(each.done() for each in work):
-                    pass
+                    time.sleep(0.005)
                 self.gateway.kill()
             for each in work:
                 each.result()

@@ -150,16 +150,27 @@ class Person(browser.Page):
 
 
 class Messenger(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.node = cls.enterClassContext(Node())
+        cls.page = cls.enterClassContext(Person("about:blank", 900, 480))
+
     def setUp(self):
-        self.node = self.enterContext(Node())
-        self.url = (
-            self.enterContext(browser.serving(SOURCE / "clients/javascript"))
-            + "/examples/messenger/?url="
-            + self.node.ws
-        )
+        self.url = f"{self.new_origin(CLIENT)}/examples/messenger/?url={self.node.ws}"
+        self.addCleanup(self.visit, "about:blank")
+
+    def new_origin(self, directory):
+        """No other test gets this port, and thus the browser's storage for it."""
+        return self.enterClassContext(browser.serving(directory))
+
+    def visit(self, url):
+        self.page.complaints.clear()
+        self.page.ask("Page.navigate", url=url)
+        self.page.wait(f"location.href === {json.dumps(url)}", 60)
+        return self.page
 
     def person(self, **fields):
-        page = self.enterContext(Person(self.url, 900, 480))
+        page = self.visit(self.url)
         page.fill("welcome", **fields)
         return page
 
@@ -210,7 +221,7 @@ class Messenger(unittest.TestCase):
 
     def test_stores_of_both_releases_open_whole_and_a_newer_one_is_refused(self):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        page = self.enterContext(Person(self.url))
+        page = self.visit(self.url)
         page.wait("document.forms.welcome?.hidden === false", 60)
         for release, expected in json.loads((CLIENT / "tests/stores/expected.json").read_text()).items():
             rows = {}
@@ -233,22 +244,16 @@ class Messenger(unittest.TestCase):
                     shutil.copytree(CLIENT / name, pathlib.Path(project, package, name))
                 for name in ("mqtt", "libsodium", "libsodium-wrappers"):
                     pathlib.Path(project, "node_modules", name).symlink_to(CLIENT / "node_modules" / name)
-                with browser.serving(project) as site:
-                    with Person(f"{site}/{package}/examples/messenger/?url={self.node.ws}") as page:
-                        page.fill("welcome", profile="Alice")
-                        self.assertRegex(page.text("#address"), "^[0-9a-f]{64}$")
-                        page.ask(
-                            "Page.navigate",
-                            url=f"{site}/{package}/examples/chat.html?url={self.node.ws}",
-                        )
-                        page.wait(
-                            "document.querySelector('code')?.textContent.length === 64",
-                            60,
-                        )
+                examples = f"{self.new_origin(project)}/{package}/examples"
+                page = self.visit(f"{examples}/messenger/?url={self.node.ws}")
+                page.fill("welcome", profile="Alice")
+                self.assertRegex(page.text("#address"), "^[0-9a-f]{64}$")
+                self.visit(f"{examples}/chat.html?url={self.node.ws}")
+                page.wait("document.querySelector('code')?.textContent.length === 64", 60)
 
     def test_the_chat_page_shows_a_message_that_it_handled_on_an_earlier_visit(self):
         url = self.url.replace("messenger/", "chat.html")
-        page = self.enterContext(Person(url))
+        page = self.visit(url)
         page.wait("document.querySelector('code')?.textContent.length === 64", 60)
         page.run(STRANGER % (self.node.ws, "me", 1))
         page.sees("[1]")

@@ -1,19 +1,23 @@
 """Private messages as nodes hold them, and between our clients and one that was written from the protocol alone."""
+import array
 import base64
+import itertools
 import json
 import os
 import pathlib
 import shutil
 import subprocess
 import unittest
+from mmap import PAGESIZE
 
 from tests.system.client.signet_client.client import READERS, SIGNAL
 from tests.system.support.altering_relay import AlteringRelay
 from tests.system.support.cluster import Cluster, wait_for
-from tests.system.support.forensics import count_marks
+from tests.system.support.forensics import opened
 from tests.system.support.node import SOURCE, Node, binary, javascript
 from tests.system.support.scale import scaled
 from tests.system.support.talking import Talking
+from tests.system.support.templates import NodeTemplate, once
 from tests.system.support.visitors import ROLES, envelope
 
 from tests.vectors import boxes
@@ -30,22 +34,40 @@ def text_of(raw):
     return base64.urlsafe_b64encode(raw).decode().rstrip("=")
 
 
+def used_ranges(pagemap, first, end):
+    """The runs of pages that are present or swapped, which bits 63 and 62 of their entries say."""
+    entries = array.array("Q", os.pread(pagemap.fileno(), (end - first) // PAGESIZE * 8, first // PAGESIZE * 8))
+    for is_used, pages in itertools.groupby(entries, lambda entry: entry >> 62 != 0):
+        size = len(list(pages)) * PAGESIZE
+        if is_used:
+            yield first, size
+        first += size
+
+
 def memory_of(process):
-    with open(f"/proc/{process.pid}/mem", "rb", buffering=0) as memory:
-        for line in pathlib.Path(f"/proc/{process.pid}/maps").read_text().splitlines():
+    directory = pathlib.Path(f"/proc/{process.pid}")
+    with (directory / "mem").open("rb", 0) as memory, (directory / "pagemap").open("rb", 0) as pagemap:
+        for line in (directory / "maps").read_text().splitlines():
             first, end = (int(each, 16) for each in line.split()[0].split("-"))
             if line.split()[1].startswith("rw") and end - first < 1 << 30:  # not the shadow of a sanitizer
-                try:
-                    yield os.pread(memory.fileno(), end - first, first)
-                except OSError:
-                    pass  # unmapped meanwhile
+                for address, size in used_ranges(pagemap, first, end):
+                    try:
+                        yield os.pread(memory.fileno(), size, address)
+                    except OSError:
+                        pass  # unmapped meanwhile
 
 
 class Private(Talking):
-    def alone(self):
+    @once
+    def template_with_people(self):
         self.node = self.enterContext(Node(echo=True))
         self.signet = self.node.signet
         self.meet()
+        return NodeTemplate(self.node)
+
+    def alone(self):
+        self.node = self.enterContext(self.template_with_people().copy())
+        self.signet = self.node.signet
 
     def test_nodes_hold_nothing_of_what_a_school_writes(self):
         cluster = self.enterContext(Cluster("abc"))
@@ -58,7 +80,8 @@ class Private(Talking):
                 "script",
                 "school",
                 mark,
-                str(scaled(small=200, full=1000)),
+                str(scaled(small=10, full=30)),
+                str(scaled(small=100, full=1000)),
                 *(each.url for each in cluster.members),
             ],
             check=True,
@@ -66,7 +89,7 @@ class Private(Talking):
         self.meet()
         self.send("alice", "bob", mark.decode())
         self.send("alice", "bob", control.decode() * 200, "--count", 50, "--privacy", "off")
-        self.inbox("bob")
+        self.stored_inbox("bob")
         forms = [mark, mark.hex().encode(), *(base64.urlsafe_b64encode(mark[at : at + 12]) for at in range(3))]
         controls = dict.fromkeys(("memory", "files", "backup", "log"), 0)
         backups = {each: cluster.directory / f"{each.name}.backup" for each in cluster.members}
@@ -74,14 +97,15 @@ class Private(Talking):
             self.signet("backup", backup, "--data", each.data)
         for each, backup in backups.items():
             places = {"memory": list(memory_of(each.process)), "backup": [backup.read_bytes()]}
+            self.assertTrue(any(cluster.id.encode() in part for part in places["memory"]))
             each.stop()
             places["files"] = [path.read_bytes() for path in (each.logfile, *each.data.rglob("*")) if path.is_file()]
+            store = (each.data / "data.mdb").read_bytes()
+            places["files"] += opened(store, store)
             places["log"] = [self.signet("log", each.data, "--json", "--contents").stdout.encode()]
             for place, parts in places.items():
                 self.assertEqual(sum(part.count(form) for part in parts for form in forms), 0, place)
                 controls[place] += sum(part.count(control) + part.count(control.hex().encode()) for part in parts)
-            self.assertEqual(count_marks(each.data, mark), 0)
-            controls["files"] += count_marks(each.data, control)
             each.verify()
         print("0 marks; of a text in the clear:", controls)
         self.assertTrue(controls["files"] and controls["log"] and controls["backup"])
@@ -206,7 +230,7 @@ class Private(Talking):
         self.talk("id", "publish", "bob")
         self.signet("member", "quota", "--messages-per-day", "100", "--data", self.node.data)
         self.send("alice", "bob", "last")
-        self.assertEqual(self.inbox("bob"), ["signet.private", "queued", "last"])
+        self.assertEqual(self.stored_inbox("bob"), ["signet.private", "queued", "last"])
 
     def test_a_message_counts_once_although_it_was_encrypted_again_twice_after_its_acceptance(self):
         self.alone()
@@ -224,7 +248,7 @@ class Private(Talking):
             # A lagging node still shows an empty lane.
             send_through_relay(text, f'"n":1,"link":"{first["link"]}'.encode(), b'"n":0,"link":"' + b"0" * 64)
         self.send("alice", "bob", "last")
-        self.assertEqual(self.inbox("bob"), ["signet.private", "second", "third", "last"])
+        self.assertEqual(self.stored_inbox("bob"), ["signet.private", "second", "third", "last"])
 
     def test_the_command_renews_and_forgets_its_keys(self):
         self.alone()
@@ -238,7 +262,7 @@ class Private(Talking):
         self.assertEqual(
             [each["text"] for each in self.talk("inbox", "--as", "bob")], ["to the old key", "to the new key"]
         )
-        self.assertEqual(self.inbox("bob"), ["signet.private", "to the new key"])
+        self.assertEqual(self.stored_inbox("bob"), ["signet.private", "to the new key"])
 
 
 if __name__ == "__main__":

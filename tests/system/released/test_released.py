@@ -4,6 +4,7 @@ import unittest
 
 from tests.system.released.installation import Installation, Release, releases
 from tests.system.support.forensics import count_marks
+from tests.system.support.node import PROMPT_RETENTION
 from tests.system.support.processes import wait_for
 
 
@@ -17,6 +18,7 @@ class Released(unittest.TestCase):
 
     def use(self, release: Release) -> None:
         with Installation().unpack(release) as node:
+            node.variables |= PROMPT_RETENTION
             node.start()
             if release.level == 1:  # its identities have no encryption key until they announce one
                 self.assertRaisesRegex(RuntimeError, "not_private", node.send, "alice", "bob", "new")
