@@ -11,7 +11,7 @@ import shutil
 import socket
 import time
 
-from tests.system.support.processes import Server, free_ports
+from tests.system.support.processes import Server, free_ports, wait_for
 
 STREAM = "compare"
 CONF = """server_name: {name}
@@ -21,6 +21,7 @@ jetstream {{ store_dir: "{directory}", max_memory_store: 256MB, max_file_store: 
 cluster {{ name: compare, listen: "127.0.0.1:{cluster_port}", routes: [{routes}] }}
 """
 LINE = b"\r\n"
+CONSUMER_NOT_FOUND = 10014
 OLDEST = (2, 15)  # Older releases make several syncs where current ones make one.
 
 
@@ -63,6 +64,7 @@ class Connection:
                 seen += self.lines()
                 if (found := re.search(rb"MSG \S+ 9 \d+\r\n(\{.*\})\r\n", seen)):
                     return json.loads(found[1])
+        self.send(b"UNSUB 9\r\n")
         return None
 
     def close(self):
@@ -93,7 +95,7 @@ def create_consumer(connection, name, server=None):
     for _ in range(100):
         said = connection.ask(f"$JS.API.CONSUMER.CREATE.{STREAM}", {"stream_name": STREAM, "config": {
             "deliver_subject": f"to.{name}", "filter_subject": f"load.{name}", "ack_policy": "none",
-            "deliver_policy": "new", "replay_policy": "instant", "mem_storage": True, "inactive_threshold": 600 * 10**9}})
+            "deliver_policy": "new", "replay_policy": "instant", "mem_storage": True, "inactive_threshold": 600 * 10**9}}, 30)
         if not said or "error" in said:
             raise RuntimeError(f"no consumer: {said}")
         if server in (None, said["cluster"]["leader"]):
@@ -103,9 +105,11 @@ def create_consumer(connection, name, server=None):
 
 
 def delete_consumer(connection, consumer):
-    said = connection.ask(f"$JS.API.CONSUMER.DELETE.{STREAM}.{consumer}", None)
-    if not said or "error" in said:
-        raise RuntimeError(f"a consumer was not deleted: {said}")
+    """A deletion is occasionally not answered, so this asks until it is confirmed."""
+    def is_deleted():
+        said = connection.ask(f"$JS.API.CONSUMER.DELETE.{STREAM}.{consumer}", None, 1) or {}
+        return said.get("success") or said.get("error", {}).get("err_code") == CONSUMER_NOT_FOUND
+    wait_for("the deletion of a consumer", is_deleted)
 
 
 class JetStream:

@@ -104,7 +104,7 @@ def running(names: Iterable[str], slowed: bool = False) -> Iterator[dict[str, Si
         for name in names:
             slowing = SlowFlushes() if slowed else None
             prefix = slowing.command_prefix if slowing else []
-            servers = ThreeNodes(prefix) if name == SIGNET else start_jetstream(prefix, name == SYNCED)
+            servers: Any = ThreeNodes(prefix) if name == SIGNET else start_jetstream(prefix, name == SYNCED)
             sides[name] = Side(stack.enter_context(servers), slowing)
         yield sides
 

@@ -1,4 +1,6 @@
 """The section `cluster`: three Signet nodes against a JetStream stream with three replicas."""
+import statistics
+
 from . import aims, clusters, cpu
 from .clusters import FAST, SIDES, SIGNET, SYNCED, UNSYNCED, Client, Rounds, Workload, measure, report_peer, running
 from .figures import Ratio, Run, column, median, print_table, spread
@@ -9,39 +11,38 @@ from .slow_flushes import DELAY_US
 ONE_AT_A_TIME = tuple(map(Client, SIDES))
 LATENCIES = (Workload("at the leader", ONE_AT_A_TIME), Workload("at a follower", ONE_AT_A_TIME, at_follower=True))
 SLOWED = Workload(f"at the leader, each flush {DELAY_US / 1e3:g} ms slower", (Client(SIGNET), Client(SYNCED)))
-# The section `sweep` has found the settings for batches. They come last, because they fill the stores.
+# The best settings of the section `sweep`. Synced JetStream runs with two that were too close to choose between.
+ONE_PUBLISHER = (
+    Client(SIGNET, 32, BATCH),
+    Client(SIGNET, 8, 256),
+    Client(SYNCED, 2, 500, FAST),
+    Client(SYNCED, 8, 500, FAST),
+    Client(UNSYNCED, 8, 500, FAST),
+)
+TEN_PUBLISHERS = (
+    Client(SIGNET, 8, BATCH),
+    Client(SIGNET, 2, 256),
+    Client(SYNCED, 400),
+    Client(SYNCED, 16, 50, FAST),
+    Client(UNSYNCED, 16, 50, FAST),
+)
+# Batches come last, because they fill the stores.
 RATES = (
     Workload("50 → 50, single messages", tuple(Client(side, 2) for side in SIDES), pairs=50, length=2),
-    Workload(
-        "1 → 1, batches",
-        (
-            Client(SIGNET, 32, BATCH),
-            Client(SIGNET, 16, 256),
-            Client(SYNCED, 8, 500, FAST),
-            Client(UNSYNCED, 8, 500, FAST),
-        ),
-        length=2,
-    ),
-    Workload(
-        "10 → 10, batches",
-        (
-            Client(SIGNET, 6, BATCH),
-            Client(SIGNET, 2, 256),
-            Client(SYNCED, 16, 50, FAST),
-            Client(UNSYNCED, 16, 50, FAST),
-        ),
-        pairs=10,
-        length=2,
-    ),
+    Workload("1 → 1, pipelined", ONE_PUBLISHER, length=1.5),
+    Workload("10 → 10, pipelined", TEN_PUBLISHERS, pairs=10, length=1.5),
 )
 
 prepare = clusters.prepare
 
 
 def against(peer: str, rounds: Rounds, client: Client, *path: str) -> str:
-    """The ratio to the peer's first client, or nothing if the workload did not run on that peer."""
+    """The ratio to the peer's client with the highest rate, or nothing if the workload did not run on that peer."""
     peers = [runs for each, runs in rounds.items() if each.side == peer]
-    return str(Ratio(column(rounds[client], *path), column(peers[0], *path))) if peers else ""
+    if not peers:
+        return ""
+    best = max(peers, key=lambda runs: statistics.median(column(runs, "acked_per_s")))
+    return str(Ratio(column(rounds[client], *path), column(best, *path)))
 
 
 def cpu_cells(runs: list[Run], digits: int) -> dict[str, str]:
