@@ -1,4 +1,5 @@
 // An application on the shipped JavaScript client. It takes commands and reports events, one JSON object per line.
+// After `close`, the process can `open` another client.
 import { webcrypto } from 'node:crypto'
 import { createInterface } from 'node:readline'
 
@@ -6,9 +7,7 @@ globalThis.crypto ??= webcrypto // Node.js 18, which Debian 12 has, lacks it.
 const { Signet, fileAt } = await import('../../../clients/javascript/src/node.js')
 
 const emit = (event) => console.log(JSON.stringify(event))
-const me = await Signet.open({ ...JSON.parse(process.argv[2]), timeoutMs: 0 })
-/** The links of posts that have waited for their key or their roster. */
-const late = new Set(me.missing.map(({ link }) => link))
+let me
 
 async function contentsOf(file) {
   try {
@@ -19,16 +18,28 @@ async function contentsOf(file) {
   }
 }
 
-me.on('error', ({ code, message }) => emit({ event: 'error', code, message }))
-me.on('clear', () => {}) // expected for bots
-me.on('message', async ({ text, toMany, file, type, link }) =>
-  emit({ event: 'message', text, type, toMany, isLate: late.has(link), ...(file && (await contentsOf(file))) })
-)
-me.on('sent', ({ text, link }) => emit({ event: 'message', text, isLate: late.has(link) }))
-me.on('missing', ({ link }) => late.add(link))
-me.on('outcome', ({ tag, status, index, link }) => tag && emit({ event: 'outcome', tag, status, index, link }))
+async function open({ options }) {
+  const client = (me = await Signet.open({ ...options, timeoutMs: 0 }))
+  /** The links of posts that have waited for their key or their roster. */
+  const late = new Set(me.missing.map(({ link }) => link))
+  const report = (event) => me === client && emit(event)
+  me.on('error', ({ code, message }) => report({ event: 'error', code, message }))
+  me.on('clear', () => {}) // expected for bots
+  me.on('message', async ({ text, toMany, file, type, link }) =>
+    report({ event: 'message', text, type, toMany, isLate: late.has(link), ...(file && (await contentsOf(file))) })
+  )
+  me.on('sent', ({ text, link }) => report({ event: 'message', text, isLate: late.has(link) }))
+  me.on('missing', ({ link }) => late.add(link))
+  me.on('outcome', ({ tag, status, index, link }) => tag && report({ event: 'outcome', tag, status, index, link }))
+}
 
-const commands = {
+async function close() {
+  await me.close()
+  me = undefined
+}
+
+/** A command that is still running at `close` must not continue with the next client. */
+const commandsOf = (me) => ({
   async send({ to, text, file, expires, ...options }) {
     if (expires) options.expires = new Date(expires * 1000)
     const { index, link } = await (file
@@ -37,7 +48,7 @@ const commands = {
     return { index, link }
   },
   async queue({ to, text }) {
-    me.send(to, text, { tag: text })
+    me.send(to, text, { tag: text }).catch(() => {}) // It rejects when the client closes.
   },
   async queueUnsend({ to, text }) {
     const post = me.history(to).find((each) => each.text === text)
@@ -87,14 +98,19 @@ const commands = {
     await me.lookup(me.permalink)
     return { permalink: me.permalink }
   }
-}
+})
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, command, ...parameters } = JSON.parse(line)
+  if (command === 'open' || command === 'close') {
+    await (command === 'open' ? open(parameters) : close())
+    emit({ id })
+    continue
+  }
+  const commands = commandsOf(me)
   commands[command](parameters).then(
     (answer) => emit({ id, ...answer }),
     (error) => emit({ id, error: error.code ?? String(error) })
   )
 }
-await me.close()
 process.exit(0)

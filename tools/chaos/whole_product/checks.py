@@ -6,6 +6,7 @@ import json
 import re
 import time
 
+from tests.system.support.processes import poll
 from tools.chaos.chaos_cluster import Node
 
 from .bucket_checks import check_bucket
@@ -46,10 +47,10 @@ def check_inboxes(env: Environment, person: CommandLine) -> None:
     env.model.note_read(person.name)
 
 
-def stored_tokens(node: Node) -> set[str]:
-    bodies = re.findall(
-        r'"body":"([0-9a-f]*)"', node.signet("log", node.data, "--contents", "--json", check=False).stdout
-    )
+def stored_tokens(env: Environment, node: Node) -> set[str]:
+    """It skips the start of the log, where the programs of the bots would take most of the time."""
+    done = node.signet("log", node.data, "--contents", "--json", "--from", env.first_message_index, check=False)
+    bodies = re.findall(r'"body":"([0-9a-f]*)"', done.stdout)
     return {token for body in bodies for token in TOKEN.findall(bytes.fromhex(body).decode("latin-1"))}
 
 
@@ -58,7 +59,7 @@ def check_stores(env: Environment) -> None:
     is_on_disks = not env.keeps_files_in_bucket()
     deleted = [each for each in env.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
     for node in env.cluster.nodes:
-        stored = stored_tokens(node)
+        stored = stored_tokens(env, node)
         files = {path.stem for path in node.data.glob("files/*")}
         for message in deleted:
             # What a room did with a message is a turn, which the rule for read messages does not cover.
@@ -107,11 +108,14 @@ def check_placement(env: Environment) -> None:
     before = env.until("the status shows where turns run", lambda: runs_by_node(env))
     keys = (f"spread{number}" for number in itertools.count())
 
+    def have_all_run() -> bool:
+        runs = runs_by_node(env)
+        return all(runs.get(node.name, 0) not in (0, before.get(node.name)) for node in env.cluster.nodes)
+
     def has_spread() -> bool:
         for key in itertools.islice(keys, 6):
             env.jane.send(env.bots["tally"], json.dumps({"key": key, "token": "total"}), type="Keyed")
-        runs = runs_by_node(env)
-        return all(runs.get(node.name, 0) not in (0, before.get(node.name)) for node in env.cluster.nodes)
+        return bool(poll(have_all_run, 0.5))
 
     env.until("turns have run on every node", has_spread)
 

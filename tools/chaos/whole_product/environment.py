@@ -13,6 +13,7 @@ import typing
 from tests.system.support.processes import poll
 from tools.chaos.chaos_cluster import CODES, Node, binary
 
+from .app_process import AppProcess
 from .bucket import Bucket
 from .model import ROOM, TOKEN, Finding, Message, Model
 from .people import App, CommandLine, Json, Person, json_lines
@@ -49,6 +50,8 @@ class Environment:
         self.recovery_limit_s = TRANSFER_S
         self.bots: dict[str, str] = {}
         self.guests = 0
+        self.idle_app_processes: list[AppProcess] = []
+        self.first_message_index = 1  # of the log; the entries before it hold no message of the model
         # A seed has either people or the recorded load.
         self.people: dict[str, Person] = {}
         self.recorded: RecordedLoad | None = None
@@ -60,6 +63,12 @@ class Environment:
     def add(self, person: P) -> P:
         self.people[person.name] = person
         return person
+
+    def idle_app_process(self) -> AppProcess:
+        try:
+            return self.idle_app_processes.pop()
+        except IndexError:
+            return AppProcess()
 
     def new_guest(self) -> CommandLine:
         """A guest writes and reads until the operator erases them."""
@@ -109,6 +118,8 @@ class Environment:
         self.cleanup.close()
         for person in self.people.values():
             person.close()
+        for process in self.idle_app_processes:
+            process.end()
         if failed:  # their disks are about to be unmounted
             for node in self.cluster.nodes:
                 node.shut_down()  # a copy of a store that is being written cannot be read
@@ -217,7 +228,7 @@ class Environment:
 
         return self.until(f"signet {' '.join(map(str, words))} succeeds", attempt)[-1]
 
-    def ask_admin(self, path: str, action: str, **fields: object) -> typing.Any:
+    def ask_admin(self, path: str, action: str, **fields: str) -> typing.Any:
         """For checks that are repeated often, because it starts no process. It waits until a node answers."""
 
         def attempt() -> list[typing.Any]:

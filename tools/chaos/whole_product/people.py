@@ -1,7 +1,6 @@
 """People who use the shipped clients: the command line, and the JavaScript library through app.js."""
 import base64
 import concurrent.futures
-import itertools
 import json
 import pathlib
 import shutil
@@ -12,12 +11,12 @@ import typing
 
 from tools.chaos.chaos_cluster import Node, binary
 
+from .app_process import AppProcess, Json
 from .model import TOKEN, Finding
 
 if typing.TYPE_CHECKING:
     from .environment import Environment
 
-Json = dict[str, typing.Any]
 REQUEST_TIMEOUT_S = 4
 
 
@@ -140,15 +139,13 @@ class CommandLine(Person):
 class App(Person):
     def __init__(self, env: "Environment", name: str) -> None:
         super().__init__(env, name)
-        self.process: subprocess.Popen[str] | None = None
+        self.process: AppProcess | None = None
         self.settings: Json = {"store": str(env.cluster.directory / f"{name}.store")}
         self.options: Json = {}
-        self.ids = itertools.count()
-        self.waiting: dict[int, concurrent.futures.Future[Json]] = {}
         self.writing = threading.Lock()
 
     def start(self) -> None:
-        """Starts the process, or starts it again if the nodes or the settings have changed."""
+        """Opens the client, or opens it again if the nodes or the settings have changed."""
         options = {
             "url": [node.url for node in self.env.cluster.nodes],
             "nodeKey": self.env.node_keys(),
@@ -157,31 +154,23 @@ class App(Person):
         if options != self.options or not self.process:
             self.close()
             self.options = options
-            # It ends with its input. A parent-death signal would end it with the workload's thread.
-            self.process = subprocess.Popen(
-                ["node", str(pathlib.Path(__file__).with_name("app.js")), json.dumps(options)],
-                text=True,
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-            )
-            self.listener = threading.Thread(target=self.listen, args=(self.process.stdout,), daemon=True)
-            self.listener.start()
+            process = self.env.idle_app_process()
+            process.on_event = self.take_event
+            process.request("open", options=options)
+            self.process = process
 
     def attach(self) -> bool:
         self.start()
         self.permalink = (answer := self.ask("connected") or {}).get("permalink", self.permalink)
         return bool(answer)
 
-    def listen(self, lines: typing.IO[str]) -> None:
-        for event in map(json.loads, lines):
-            if "id" in event:
-                self.waiting.pop(event["id"]).set_result(event)
-            elif event["event"] == "error":
-                self.env.note(f"{self.name}: {event['code']}: {event['message']}")
-            elif event["event"] == "outcome":
-                self.take_outcome(event)
-            else:
-                self.env.guarded(self.take_message, event)
+    def take_event(self, event: Json) -> None:
+        if event["event"] == "error":
+            self.env.note(f"{self.name}: {event['code']}: {event['message']}")
+        elif event["event"] == "outcome":
+            self.take_outcome(event)
+        else:
+            self.env.guarded(self.take_message, event)
 
     def take_outcome(self, event: Json) -> None:
         """A message whose tag is its token is acknowledged whenever its outcome arrives, also after a restart."""
@@ -197,12 +186,10 @@ class App(Person):
         self.take(event["text"], event["type"] == "Said" and not event.get("toMany"))
 
     def ask(self, command: str, timeout_s: float = REQUEST_TIMEOUT_S, **options: typing.Any) -> Json | None:
-        number, future = next(self.ids), concurrent.futures.Future[Json]()
-        self.waiting[number] = future
         with self.writing:
-            if not self.process or not self.process.stdin:
+            if not self.process:
                 return None
-            print(json.dumps({"id": number, "command": command, **options}), file=self.process.stdin, flush=True)
+            future = self.process.request(command, **options)
         answer = future.result() if concurrent.futures.wait([future], timeout_s).done else {"error": "no answer"}
         if "error" in answer:
             self.last_error = answer["error"]
@@ -220,7 +207,6 @@ class App(Person):
     def close(self) -> None:
         with self.writing:
             process, self.process = self.process, None
-        if process and process.stdin:
-            process.stdin.close()
-            process.wait(60)
-            self.listener.join()
+        if process:
+            process.request("close").result(60)
+            self.env.idle_app_processes.append(process)

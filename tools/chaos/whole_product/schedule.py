@@ -54,7 +54,7 @@ class Schedule:
         """One of the possible variants that have run least often."""
         possible = list(filter(self.is_possible, variants_of(operation)))
         self.rng_for("variant").shuffle(possible)
-        return min(possible, key=self.executed.count, default=None)
+        return min(possible, key=self.executed.count) if possible else None
 
     def next_operation(self) -> str:
         """No operation is repeated before all that are possible have run."""
@@ -138,6 +138,7 @@ class Schedule:
                 self.env.add_people_and_bots()
             for name in self.workloads:
                 getattr(WORKLOADS[name], "prepare", lambda _: None)(self.env)
+            self.env.first_message_index = self.env.leader().replica()["applied_index"]
             self.step_every_workload()
             for _ in range(rounds):
                 self.run_round(self.next_operation())

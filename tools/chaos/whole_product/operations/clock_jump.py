@@ -10,7 +10,7 @@ from tools.chaos.chaos_cluster import Node
 
 from ..environment import Environment
 from ..model import Finding
-from ..people import json_lines
+from ..people import Json, json_lines
 
 VARIANTS = ("cluster_time", "logins_and_timers")
 JUMPS_S = (-36_000, -7_200, -3_600, 600, 3_600, 36_000, 46_800, 34_560_000)
@@ -24,7 +24,9 @@ def is_possible(env: Environment) -> bool:
 
 def check_cluster_time(env: Environment) -> None:
     for node in env.cluster.nodes:
-        before, clock, after = time.time(), env.until("a status", node.status)["clock"], time.time()
+        before = time.time()
+        clock: Json = env.until("a status", lambda: node.status().get("clock"))
+        after = time.time()
         if not before - 5 < clock["time_ms"] / 1000 < after + 5:
             raise Finding("clock-followed", f"node {node.name} reports {clock} at {after:.0f}")
 

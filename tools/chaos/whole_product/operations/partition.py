@@ -65,7 +65,7 @@ def plan(variant: str, leader: Node, followers: list[Node], rng: random.Random) 
         case "ring":  # Each node reaches one neighbour in a cluster of three, and both in a larger one.
             steps = [2] if len(nodes) == 3 else range(2, len(nodes) - 1)
             return Cut([(node, nodes[(at + step) % len(nodes)]) for at, node in enumerate(nodes) for step in steps])
-    return Cut(list(itertools.permutations(nodes, 2)), nodes)
+    return Cut([(one, other) for one in nodes for other in nodes if one is not other], nodes)
 
 
 @contextlib.contextmanager
