@@ -64,7 +64,7 @@ class Checkpoints(Operating):
 
     def finish(self):
         self.release.set()
-        wait_for("the replies", lambda: len(self.inbox("alice")) == AGENTS, 120)
+        self.wait_for_messages("alice", AGENTS, 120)
         self.assertEqual(min(self.requests[self.before_fault :])[0], HELD_STEP)
         self.assertEqual(len(set(self.requests)), AGENTS * STEPS, "a repeated step has the same key and inputs")
         self.assertCountEqual(self.inbox("alice"), {inputs for *_, inputs in self.requests})

@@ -43,7 +43,7 @@ class Hostile(unittest.TestCase):
         return Person(self, self.node, to or self.bad)
 
     def letters(self):
-        return {each["user"]: each for each in bot(self.cluster, self.node, "dead-letters", "menace")}
+        return {each["user"]: each for each in self.node.dead_letters("menace")}
 
     def test_poison_is_set_aside_while_others_go_on_and_is_handled_by_a_mended_version(self):
         victims = {harm: self.person() for harm in ("throw", "hang", "leak", "segfault", "flood", "print")}

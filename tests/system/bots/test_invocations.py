@@ -65,19 +65,21 @@ class Invocations(Operating):
         return self.order("bot", "deploy", program)[0]
 
     def replies(self, count, who="alice"):
-        return wait_for(f"{count} replies", lambda: len(got := self.inbox(who)) >= count and got, 600)
+        self.wait_for_messages(who, count, 600)
+        return self.inbox(who)
 
     def letters(self):
-        return self.order("bot", "dead-letters", "shop")[0]
+        return self.node.dead_letters("shop")
 
     def suspend(self, source=WAITS.replace("RELEASE", "first")):
         """Alice has had one reply, and her second message waits for a call."""
         deployed = self.deploy(source)
         self.send("alice", "shop", "one")
-        self.replies(1)
+        self.wait_for_messages("alice", 1)
         self.order("actor", "stop", "shop", "cell/x")
         self.send("alice", "shop", "two")
-        wait_for("the call", lambda: "calls" in self.order("bot", "state", "shop", "--user", "alice")[0])
+        alice = self.permalink_of("alice")
+        wait_for("the call", lambda: "calls" in self.node.admin("/bots", "conversation", bot="shop", user=alice))
         return deployed
 
     def test_the_log_grows_linearly_with_the_calls_of_one_handler(self):
@@ -160,10 +162,10 @@ class Invocations(Operating):
     def test_letters_show_their_calls_and_a_retry_leaves_those_that_it_cannot_resolve(self):
         self.deploy(STOPS, attempts_max=1)
         self.send("him", "shop", "tell")
-        self.replies(1, "him")
+        self.wait_for_messages("him", 1)
         self.order("actor", "stop", "shop", "cell/x")
         self.send("him", "shop", "tell")
-        self.replies(2, "him")
+        self.wait_for_messages("him", 2)
         self.order("member", "erase", "him")
         self.order("actor", "resume", "shop", "cell/x")
         erased = wait_for("the letter of the erased mail", self.letters)[0]
@@ -197,7 +199,7 @@ class Invocations(Operating):
         self.assertEqual(self.order("bot", "retry", "shop", "--all"), [{"letters": 0, "skipped": 1}])
         self.assertIn("then run: signet bot drop", self.try_order("bot", "dead-letters", "shop").stdout)
         self.order("bot", "drop", "shop", letter["letter"])
-        wait_for("the report", lambda: "before the bot handled it" in self.try_order("bot", "tail", "shop").stdout)
+        wait_for("the report", lambda: "before the bot handled it" in self.node.bot_log_text("shop"))
 
     def test_values_that_would_change_are_refused_by_name(self):
         self.deploy(
@@ -214,7 +216,7 @@ class Invocations(Operating):
         }
         for text in (*refused, "[2**64 - 1, -2**63, 0.1, {'b': 1, 'a': '\\0'}]"):
             self.send("alice", "shop", text)
-        self.replies(1)
+        self.wait_for_messages("alice", 1)
         for letter, why in zip(self.letters(), refused.values(), strict=True):
             self.assertIn(why, letter["error"])
         self.assertEqual(
@@ -229,7 +231,7 @@ class Invocations(Operating):
         )
         for who in "alice", "him":
             self.send(who, "shop", "by " + who)
-            self.replies(1, who)
+            self.wait_for_messages(who, 1)
         self.order("member", "erase", "him")
         self.send("alice", "shop", "after the erasure")
         self.assertEqual((self.replies(2)[-1], self.letters()), ("after the erasure", []))

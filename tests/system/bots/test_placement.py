@@ -7,6 +7,7 @@ from typing import Any
 from tests.system.support.cluster import Member, wait_for
 from tests.system.support.operating import Operating
 from tests.system.support.processes import poll
+from tests.system.support.talking import lines
 
 CELLS = 24
 SECRET = "a secret that no log may show"
@@ -54,16 +55,9 @@ class Placement(Operating):
         self.handled = [0] * CELLS
         self.expected: list[str] = []
 
-    def ask(self, node: Member, *words: object) -> Any:
-        """Any node answers for the whole cluster."""
-        asked, self.node = self.node, node
-        try:
-            return self.order(*words)
-        finally:
-            self.node = asked
-
     def executors(self, node: Member) -> dict[str, Any]:
-        here = self.ask(node, "bot", "stats", "mill")[0].get("here", {})
+        """Any node answers for the whole cluster."""
+        here = node.bot_stats("mill").get("here", {})
         return {each["node"]: each for each in here.get("cluster", {}).get("nodes", ())}
 
     def wait_for_hosts(self, *nodes: Member) -> None:
@@ -78,9 +72,9 @@ class Placement(Operating):
         self.expected.append(f"{what} {key} {self.handled[key]}")
 
     def check_replies(self) -> None:
-        wait_for("all replies", lambda: len(self.inbox("alice")) >= len(self.expected))
+        self.wait_for_messages("alice", len(self.expected))
         self.assertCountEqual(self.inbox("alice"), self.expected)
-        self.assertEqual(self.order("bot", "stats", "mill")[0]["failures"], 0)
+        self.assertEqual(self.node.bot_stats("mill")["failures"], 0)
 
     def work_everywhere(self) -> None:
         self.send("alice", "mill", "quick")
@@ -89,11 +83,10 @@ class Placement(Operating):
         self.check_replies()
 
     def beginnings(self, node: Member) -> list[tuple[str, str]]:
-        said = self.ask(node, "bot", "tail", "mill")
-        return [(each["node"], each["line"]) for each in said if each["line"].startswith("begins")]
+        return [(each["node"], each["line"]) for each in node.bot_log("mill") if each["line"].startswith("begins")]
 
     def begin_slow_turn(self, node: Member) -> None:
-        actors = self.ask(node, "actor", "list", "mill")
+        actors = lines(self.signet("actor", "list", "mill", "--data", node.data, "--json"))
         key = int(next(each["actor"] for each in actors if each["node"] == node.name).partition("/")[2])
         before = len(self.beginnings(self.node))
         self.send("alice", "mill", f"slow {key}")

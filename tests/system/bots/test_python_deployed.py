@@ -148,6 +148,8 @@ class PythonDeployed(Sandboxed):
         self.order("bot", "resume", "plain")
         self.assertIn("none of the earlier releases of plain loads", self.refusal("rollback", "plain"))
         self.assertEqual(self.answer("hello"), "second")
+        self.order("bot", "rollback", "plain", "--release", fourth)
+        self.assertEqual(self.answer("hello"), "fourth")
 
     def test_a_replay_has_no_network(self):
         self.start(Node())

@@ -157,7 +157,7 @@ class Erasure(Serving):
         says(str(service.getsockname()[1]), answers=0)
         with service.accept()[0]:
             self.order("member", "erase", says.who)
-        wait_for("the dead letter", lambda: len(self.order("bot", "dead-letters", "caller")[0]) == 1)
+        wait_for("the dead letter", lambda: len(self.node.dead_letters("caller")) == 1)
         self.node.stop()
         self.node.verify()
 
@@ -204,7 +204,7 @@ class Erasure(Serving):
         wait_for("the first requests", lambda: len(self.service.asked) == 4)
         self.order("member", "erase", says.who)
         self.service.released.set()
-        wait_for("the dead letters", lambda: len(self.order("bot", "dead-letters", "courier")[0]) == 2)
+        wait_for("the dead letters", lambda: len(self.node.dead_letters("courier")) == 2)
         wait_for("the impersonal request", lambda: len(self.service.asked) >= 5)
         self.node.stop()
         self.node.verify()
@@ -217,9 +217,7 @@ class Requests(Serving):
         self.service, self.other = self.serve(files), self.serve(files)
         self.ask = f"http https://{self.service.host}/"
         self.enterContext(unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=files["certificate"]))
-        self.node = self.enterContext(Node())
-        self.signet = self.node.signet
-        self.deploy_both()
+        self.start_with_both()
         for bot in PROGRAMS:
             self.assertIn(
                 "changed;",
@@ -239,7 +237,7 @@ class Requests(Serving):
 
     def error_of(self, text):
         self.assertEqual(self.person()(text), ["sorry"])
-        return self.order("bot", "dead-letters", "juggler")[0][-1]["error"]
+        return self.node.dead_letters("juggler")[-1]["error"]
 
     def test_a_secret_reaches_the_service_and_nothing_else(self):
         for bot in PROGRAMS:
@@ -313,7 +311,9 @@ class Requests(Serving):
 
     def test_a_service_that_is_away_is_one_outage(self):
         def fails_with(why):
-            wait_for(why, lambda: why in self.shown("bot", "stats", "juggler"))
+            wait_for(
+                why, lambda: why in str(self.node.bot_stats("juggler")) and why in self.shown("bot", "stats", "juggler")
+            )
 
         self.service.silent, self.service.status = True, 503
         people = [self.person() for _ in range(5)]

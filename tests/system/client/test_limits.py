@@ -1,6 +1,5 @@
 """What limits do to clients that break them, and that they do nothing to the others: slow readers, floods, and sessions
 whose end has come."""
-import json
 import socket
 import threading
 import time
@@ -10,6 +9,7 @@ from tests.system.client.signet_client import envelope, mqtt
 from tests.system.client.signet_client.client import IDENTITY, OUTBOX, ROLES, Client
 from tests.system.client.signet_client.envelope import Batch, Identity
 from tests.system.client.world import World
+from tests.system.support.scale import scaled
 
 
 def closed_by_the_node(client, timeout):
@@ -143,10 +143,10 @@ class ManyEndedSessions(World):
     settings = {"sessions.absolute_s": 20, "sessions.idle_s": 20}
 
     def rows(self):
-        return json.loads(self.node.signet("status", "--data", self.node.data, "--json").stdout)["rows"]["sessions"]
+        return self.node.status()["rows"]["sessions"]
 
-    def test_a_thousand_sessions_that_nobody_closed_are_removed(self):
-        people, each = 20, 50
+    def test_many_sessions_that_nobody_closed_are_removed(self):
+        people, each = scaled(small=6, full=20), 50  # one log entry closes at most 256
         for _ in range(people):
             who = Identity(devices=1)
             for at in range(each):
@@ -160,7 +160,7 @@ class ManyEndedSessions(World):
         deadline = time.monotonic() + 120
         while self.rows() > 0:
             self.assertLess(time.monotonic(), deadline)
-            time.sleep(1)
+            time.sleep(0.2)
         self.assertEqual(sum(event["count"] for event in self.node.events("session_expired")), people * each)
         # What is gone can be opened again.
         client = Client(self.node.address, who, client_id="client 0", node_key=self.node.node_key)

@@ -10,8 +10,7 @@ from tests.system.support.operating import Operating, flip_record, whole_files
 
 class Space(Operating):
     def waiting_bytes(self, who):
-        permalink = self.talk("id", "show", who)[0]["permalink"]
-        return next(each["waiting_bytes"] for each in self.order("member", "list") if each["who"] == permalink)
+        return self.member_entry(who)["waiting_bytes"]
 
     def test_deleted_messages_stop_counting_once(self):
         (a,) = self.found("a")
@@ -60,7 +59,7 @@ class Rewritten(Operating):
                 self.order("compact")
                 self.assertEqual(old.read(), b"")
             self.assertEqual(((a.data / "data.mdb").is_symlink(), os.listdir(self.here / "disk")), (True, ["store"]))
-        self.assertEqual(self.inbox("bob"), ["the secret"])
+        self.assertEqual(self.stored_inbox("bob"), ["the secret"])
 
     def test_compaction_leaves_a_hard_linked_copy_alone(self):
         (a,) = self.found("a")
@@ -99,7 +98,7 @@ class Rewritten(Operating):
             120,
         )
         self.node = b
-        self.assertEqual(self.inbox("bob"), ["gone"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone"])
         b.stop()
         b.verify()
         self.assertEqual(count_marks(b.data, b"the secret"), 0)

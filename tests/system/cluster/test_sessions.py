@@ -20,14 +20,12 @@ import paho.mqtt.client as paho
 INBOX, OUTBOX = "signet/v1/inbox", "signet/v1/outbox"
 
 
-class Sessions(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.cluster = Cluster("abc", settings={"node": {"echo_bot": True}})
-        cls.cluster.__enter__()
-        cls.addClassCleanup(cls.cluster.__exit__, None, None, None)
-        cls.cluster.wait_until_all_follow()
+def setUpModule():
+    """The cases share one cluster. Each has people of its own, and begins by starting the nodes that another has killed."""
+    Sessions.cluster = unittest.enterModuleContext(Cluster("abc", settings={"node": {"echo_bot": True}}))
 
+
+class Sessions(unittest.TestCase):
     def setUp(self):
         for each in self.cluster.members:
             if not each.running():

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import unittest
 
 from tests.system.client.signet_client import envelope
@@ -15,6 +16,9 @@ from tests.system.client.signet_client.client import Client
 from tests.system.client.signet_client.mqtt import Closed, Timeout
 from tests.system.support.cluster import Cluster, wait_for
 from tests.system.support.node import Node, binary
+from tests.system.support.scale import scaled
+
+PAUSE_MS = scaled(small=25, full=0)  # between the batches of the load
 
 
 class Load(threading.Thread):
@@ -37,6 +41,7 @@ class Load(threading.Thread):
                 for number, outcome in enumerate(outcomes, first):
                     assert outcome["code"] in envelope.STORED, outcome
                     self.accepted[number] = outcome["index"]
+                time.sleep(PAUSE_MS / 1000)
         except (Closed, Timeout, OSError):
             pass
 

@@ -17,17 +17,14 @@ STATES = {
 
 
 class Invocations(Desk, Operating):
-    def deploy(self, nodes="a"):
-        self.found(nodes)
-        self.order("bot", "deploy", PROGRAM)
-
     def outline(self, link):
         return [
             (each["depth"], each["kind"], each["actor"].split("/")[0]) for each in self.order("trace", link)[0]["rows"]
         ]
 
     def test_a_follower_shows_and_kills_each_state(self):
-        self.deploy("abc")
+        self.found("abc")
+        self.order("bot", "deploy", PROGRAM)
         self.node = self.cluster.followers()[0]
         shown = {mode: self.start(mode, state=state) for mode, state in STATES.items()}
         self.assertEqual(
@@ -45,7 +42,8 @@ class Invocations(Desk, Operating):
                 (letter,) = self.order("invocation", "show", "desk", "--letter", killed["letter"])
                 self.assertEqual((letter["state"], letter["id"]), ("dead", shown[mode]["id"]))
                 self.send("bob", "desk", f"call idle {mode}")
-        wait_for("that each actor continues", lambda: len(self.inbox("bob")) == len(STATES))
+        self.wait_for_messages("bob", len(STATES))
+        self.assertEqual(len(self.inbox("bob")), len(STATES))
         self.assertEqual([each["actor"] for each in self.listed() if each["state"] != "dead"], ["job/calling-callee"])
         self.assertIn("no invocation in progress", self.try_order("invocation", "kill", "desk", "job/waiting").stderr)
         letters = {each["actor"]: each["letter"] for each in self.listed("--state", "dead")}
@@ -58,7 +56,7 @@ class Invocations(Desk, Operating):
         self.assertIn("OK", self.signet("verify", self.node.data).stdout)
 
     def test_a_kill_during_the_turn_of_a_cancellation_ends_the_next_wait(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         self.start("stubborn", "x", "waiting")
         self.order("bot", "cancel", "desk", "--actor", "job/x")
         self.order("actor", "stop", "desk", "job/x")  # so that the command does not repeat its request
@@ -67,7 +65,7 @@ class Invocations(Desk, Operating):
         self.wait_for_state("job/x", "dead")
 
     def test_recorded_steps_reach_their_handler_before_a_cancellation(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         for number, who in enumerate(("alice", "bob"), 1):
             link = self.send(who, "desk", f"batch {who}")["link"]
             wait_for(
@@ -79,22 +77,22 @@ class Invocations(Desk, Operating):
                 self.order("bot", "cancel", "desk", "--actor", "job/alice")
             else:
                 self.send("bob", "desk", "cancel bob")
-                wait_for("the cancellation", lambda: self.inbox("bob"))
+                self.wait_for_messages("bob", 1)
             self.order("actor", "resume", "desk", f"job/{who}")
-            wait_for("the end", lambda: not self.listed())
-            self.assertIn("batch 3 ", str(self.inbox(who)))
+            wait_for("the end", lambda: not self.invocations())
+            self.assertIn("batch 3 ", str(self.stored_inbox(who)))
 
     def test_a_killed_dialogue_becomes_one_dead_letter(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         self.send("alice", "desk", "ask")
-        (waiting,) = wait_for("the question", self.listed)
+        (waiting,) = wait_for("the question", self.invocations)
         self.order("invocation", "kill", "desk", waiting["actor"])
         self.send("alice", "desk", "call idle x")
-        wait_for("the next reply", lambda: "idle 1 " in str(self.inbox("alice")))
+        wait_for("the next reply", lambda: "idle 1 " in str(self.stored_inbox("alice")))
         self.assertEqual([each["state"] for each in self.listed()], ["dead"])
 
     def test_the_caller_of_a_killed_invocation_is_refused(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         self.start("call sleeping", "x", "sleeping")
         self.order("invocation", "kill", "desk", "job/x")
         self.assertIn(
@@ -103,7 +101,7 @@ class Invocations(Desk, Operating):
         )
 
     def test_pages_and_filters_also_after_a_restore(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         for number, mode in enumerate(["waiting", "sleeping", "dead", "waiting", "sleeping"]):
             self.start(mode, f"k{number}")
         whole = self.listed()
@@ -121,19 +119,20 @@ class Invocations(Desk, Operating):
         self.assertEqual(self.listed("--state", "dead"), [])
 
     def test_a_trace_follows_a_message_through_a_call(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         link = self.send("alice", "desk", "call idle x")["link"]
         self.send("bob", "desk", "call idle x")
-        wait_for("the reply", lambda: self.inbox("alice"))
+        self.wait_for_messages("alice", 1)
         turns = [each for each in self.outline(link) if each[1] != "mail"]
         self.assertEqual(turns, [(0, "turn", "user"), (1, "turn", "job"), (1, "turn", "user"), (2, "reply", "user")])
         self.assertEqual(self.outline(self.order("trace", link)[0]["trace_id"]), self.outline(link))
         self.assertIn("no turn of this trace", self.try_order("trace", "0" * 63 + "1").stderr)
 
     def test_a_trace_says_what_retention_has_removed(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         waiting = self.start("waiting")
         self.order("retention", "set", "--turns", "1s", "--read", "1s", "--records", "1s", "--yes")
+        self.wait_for_pruning()
 
         def is_removed():
             self.send("bob", "bob", "more records")
@@ -146,14 +145,14 @@ class Invocations(Desk, Operating):
         self.assertEqual(self.outline(waiting["trace"])[0], (0, "gap", ""))
 
     def test_erasure_and_removal_leave_no_invocation(self):
-        self.deploy()
+        self.found_with_bot(PROGRAM)
         self.start("call sleeping", "x", "sleeping", who="him")
         (conversation,) = self.listed("--kind", "user")
         self.order("member", "erase", conversation["actor"].removeprefix("user/"))
-        wait_for("the end of both", lambda: [each["state"] for each in self.listed()] == ["dead"])
+        wait_for("the end of both", lambda: [each["state"] for each in self.invocations()] == ["dead"])
         self.start("sleeping")
         self.order("bot", "remove", "desk", "--yes")
-        wait_for("an empty list", lambda: not self.listed())
+        wait_for("an empty list", lambda: not self.invocations())
 
 
 if __name__ == "__main__":

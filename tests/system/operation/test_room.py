@@ -11,15 +11,27 @@ from tests.system.client.signet_client.client import OUTBOX, Client, LoginRefuse
 from tests.system.support.cluster import wait_for
 from tests.system.support.node import Node, binary
 from tests.system.support.processes import suspend
+from tests.system.support.scale import scaled
 from tests.system.support.visitors import Visited, batch
 
-# Begins a read transaction with LMDB itself, says so, and waits.
-HOLD = """
-import ctypes, sys
+# Begins a read transaction with LMDB itself, and prints the result. Without a count, it then waits.
+# With a count, that many processes do so one after the other, and each is killed while it reads.
+READ = """
+import ctypes, os, signal, sys
 lmdb, env, txn, read_only = ctypes.CDLL("liblmdb.so.0"), ctypes.c_void_p(), ctypes.c_void_p(), 0x20000
-print(lmdb.mdb_env_create(ctypes.byref(env)) or lmdb.mdb_env_open(env, sys.argv[1].encode(), read_only, 0)
-      or lmdb.mdb_txn_begin(env, None, read_only, ctypes.byref(txn)), flush=True)
-sys.stdin.read()
+
+def begin():
+    print(lmdb.mdb_env_create(ctypes.byref(env)) or lmdb.mdb_env_open(env, sys.argv[1].encode(), read_only, 0)
+          or lmdb.mdb_txn_begin(env, None, read_only, ctypes.byref(txn)), flush=True)
+
+if len(sys.argv) == 2:
+    begin()
+    sys.exit(sys.stdin.read())
+for _ in range(int(sys.argv[2])):
+    if os.fork() == 0:
+        begin()
+        os.kill(os.getpid(), signal.SIGKILL)
+    os.wait()
 """
 
 
@@ -34,7 +46,13 @@ class Readers(unittest.TestCase):
         return process, process.stdout.readline()
 
     def hold(self, node):
-        return self.start(sys.executable, "-Sc", HOLD, node.data)
+        return self.start(sys.executable, "-Sc", READ, node.data)
+
+    def kill_readers(self, node, count):
+        """Returns the result with which each has begun its transaction."""
+        results = subprocess.check_output([sys.executable, "-Sc", READ, node.data, str(count)]).split()
+        self.assertEqual(len(results), count)
+        return results
 
     def test_the_file_grows_as_without_them(self):
         def load(count):
@@ -42,14 +60,11 @@ class Readers(unittest.TestCase):
             node.signet("bench", "--node", node.url, "--pairs", 4, "--batch", 1, "--messages", count // 4, timeout=600)
             return used(node) - before
 
-        node, count = self.enterContext(Node()), int(os.environ.get("MESSAGES", 10_000))
-        load(2000)
+        node, count = self.enterContext(Node()), int(os.environ.get("MESSAGES", scaled(small=2_000, full=10_000)))
+        load(count // 5)
         alone = load(count)
         paged, _ = self.start(binary(), "log", node.data, "--json", "--contents")
-        for _ in range(50):
-            reader, said = self.hold(node)
-            self.assertEqual(said, b"0\n")
-            reader.kill()
+        self.assertEqual(set(self.kill_readers(node, 50)), {b"0"})
         beside = load(count)
         print(f"{count} messages add {alone} bytes alone, {beside} beside a paused log and 50 killed readers")
         self.assertIsNone(paged.poll())
@@ -58,11 +73,7 @@ class Readers(unittest.TestCase):
     def test_killed_ones_stop_no_backup(self):
         node = self.enterContext(Node())
         suspend(node.process)  # so it clears none of them
-        for _ in range(130):
-            reader, said = self.hold(node)
-            reader.kill()
-            reader.wait()
-        self.assertNotEqual(said, b"0\n")
+        self.assertNotEqual(self.kill_readers(node, 130)[-1], b"0")
         self.assertTrue(node.log())
         node.process.send_signal(signal.SIGCONT)
         node.signet("backup", "backup", "--data", node.data)

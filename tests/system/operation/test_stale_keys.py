@@ -61,7 +61,7 @@ class StaleKeys(Operating):
         self.found("a")
         gateway = Gateway(self.cluster, [self.node.url])
         account = gateway.add_account("sensor", "--allow", "bob")
-        bob = self.talk("id", "show", "bob")[0]["permalink"]
+        bob = self.permalink_of("bob")
         self.order("backup", self.here / "old")
         for day in 31, 39:  # Bob replaces his key, and then deletes the old one
             self.run_on_day(day)
@@ -88,14 +88,11 @@ class StaleKeys(Operating):
         self.send("bob", "alice", "--ttl", "20d", "expired")
         self.order("backup", self.here / "old")
         self.restore_on_day(40, "old")
-        self.assertEqual(self.inbox("alice"), ["gone"])
+        self.assertEqual(self.stored_inbox("alice"), ["gone"])
         self.assert_refused("bob")
         wait_for("the restore event", lambda: self.node.events("restore"))
         self.order("retention", "set", "--events", "1s", "--records", "1s")
-        start = self.node.replica()["applied_index"]
-        wait_for(
-            "pruning", lambda: self.send("him", "him", "later") and self.node.replica()["beginning_index"] > start, 60
-        )
+        self.wait_for_pruning()
         self.order("backup", self.here / "recent")
         self.restore_on_day(41, "recent")
         wait_for("both restore events", lambda: len(self.node.events("restore")) == 2)
@@ -128,7 +125,7 @@ class StaleKeys(Operating):
         self.assertEqual(self.read("bob"), ["for the earlier key"])
         self.run_on_day(38)
         self.read("bob")
-        self.assertEqual(self.inbox("bob"), ["signet.private"])
+        self.assertEqual(self.stored_inbox("bob"), ["signet.private"])
 
     def test_a_repeated_announcement_does_not_hide_the_age_of_the_key(self) -> None:
         self.found("a")

@@ -45,9 +45,8 @@ class Deletions(Operating):
         self.talk("erase", "--as", "alice", "--inbox")
         self.order("member", "erase", "him")
         self.order("retention", "set", "--records", "2s")  # the list must outlive pruning
-        start = a.replica()["applied_index"]
-        wait_for("pruning", lambda: self.send("bob", "bob", "later") and a.replica()["beginning_index"] > start, 60)
-        wait_for("expiry", lambda: "expires" not in self.inbox("bob"))
+        self.wait_for_pruning()
+        wait_for("expiry", lambda: "expires" not in self.stored_inbox("bob"))
         a.stop()
         listed = self.here / "erasures.json"
         listed.write_bytes(self.try_order("retention", "erasures").stdout.replace("\n", "\r\n").encode("utf-8-sig"))
@@ -62,10 +61,10 @@ class Deletions(Operating):
             and self.inbox("bob"),
         )
         self.assertEqual(first, ["stays", "gone", "gone", "gone"])
-        self.assertEqual(self.inbox("alice"), ["gone"])
+        self.assertEqual(self.stored_inbox("alice"), ["gone"])
         self.assertNotEqual(self.try_talk("send", "--as", "him", "--to", "bob", "back").returncode, 0)
         self.send("alice", "bob", "new")
-        self.assertEqual(self.inbox("bob")[4:], ["gone", "new"])
+        self.assertEqual(self.stored_inbox("bob")[4:], ["gone", "new"])
         self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 4)
         a.stop()
         a.verify()
@@ -83,11 +82,10 @@ class Deletions(Operating):
         self.send("alice", "bob", "the restore is done")
         self.assertEqual(len(self.order("retention", "erasures")[0]["erasures"]), 1)
         self.order("retention", "set", "--records", "1s", "--backups", "1s")
-        start = a.replica()["applied_index"]
-        wait_for("pruning", lambda: self.send("bob", "bob", "later") and a.replica()["beginning_index"] > start, 60)
+        self.wait_for_pruning()
         self.assertEqual(
             [(each["what"], each["who"]) for each in self.order("retention", "erasures")[0]["erasures"]],
-            [("person", self.talk("id", "show", "him")[0]["permalink"])],
+            [("person", self.permalink_of("him"))],
         )
 
     def test_an_erasure_that_a_restore_is_given_twice_is_listed_once(self) -> None:
@@ -128,7 +126,7 @@ class Deletions(Operating):
         self.send("bob", "bob", "at a position that the erasure names")
         self.order("backup", self.here / "later")
         self.restore_and_serve("later", listed)
-        self.assertEqual(self.inbox("bob"), ["gone", "at a position that the erasure names"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone", "at a position that the erasure names"])
         self.assertIn(unsent["link"], [each.get("link") for each in self.order("retention", "erasures")[0]["erasures"]])
         a.stop()
         a.verify()
@@ -149,7 +147,7 @@ class Deletions(Operating):
         listed = self.export("list")
         for backup, expected in 2 * (("newer", ["gone", "only in the newer backup"]), ("since", ["gone"] * 3)):
             self.restore_and_serve(backup, listed)
-            self.assertEqual(self.inbox("bob"), expected)
+            self.assertEqual(self.stored_inbox("bob"), expected)
             listed = self.export("list")  # only the newest list is kept
             self.restore(self.here / "old", "--erasures", listed)
             self.assertCountEqual(
@@ -174,7 +172,7 @@ class Deletions(Operating):
         self.send("him", "bob", "new")
         self.serving(c)
         self.send("him", "bob", "newer")
-        self.assertEqual(self.inbox("bob"), ["gone", "new", "newer"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone", "new", "newer"])
         # Every node has logged the erasure, but the list has it once.
         self.assertEqual(self.order("retention", "erasures")[0]["erasures"], json.loads(listed.read_text())["erasures"])
 
@@ -194,7 +192,7 @@ class Deletions(Operating):
                 node.start(SIGNET_CLUSTER_ELECTION_MS="5000")
             self.serving(a, b, c)
             wait_for("a login", lambda: self.try_talk("inbox", "--as", "bob").returncode == 0)
-            self.assertEqual(self.inbox("bob"), ["unexpired"])
+            self.assertEqual(self.stored_inbox("bob"), ["unexpired"])
 
     def test_a_restored_node_whose_clock_is_behind_serves_nothing_until_a_majority_of_the_clocks_agrees(self):
         a, b, c = self.found("abc")
@@ -208,7 +206,7 @@ class Deletions(Operating):
         wait_for("the reason", lambda: "a majority of the clocks must agree" in str(a.status().get("problems")))
         self.assertNotEqual(self.try_talk("inbox", "--as", "bob").returncode, 0)
         self.serving(a, b, c)
-        self.assertEqual(self.inbox("bob"), ["gone"])
+        self.assertEqual(self.stored_inbox("bob"), ["gone"])
 
     def test_a_restore_warns_of_erasures_that_no_list_covers(self):
         (a,) = self.found("a")
@@ -217,8 +215,9 @@ class Deletions(Operating):
         self.order("backup", self.here / "old")
         early = self.export("early")
         self.talk("erase", "--as", "alice", "--index", unsent["index"])
+        self.wait_for_pruning()
         wait_for(
-            "pruning",
+            "an empty list",
             lambda: self.send("bob", "bob", "later") and not self.order("retention", "erasures")[0]["erasures"],
             60,
         )
@@ -316,7 +315,7 @@ class Clients(Operating):
         self.restore(self.here / "old")
         self.serving(a)
         self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
-        self.assertEqual(self.inbox("bob"), ["first", "kept", "new"])
+        self.assertEqual(self.stored_inbox("bob"), ["first", "kept", "new"])
 
     def test_a_message_that_its_recipient_has_erased_gets_no_new_link(self):
         (a,) = self.found("a")
@@ -329,7 +328,7 @@ class Clients(Operating):
         self.restore(self.here / "old", "--erasures", self.here / "list")
         self.serving(a)
         self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
-        self.assertEqual(self.inbox("bob"), ["kept", "new"])
+        self.assertEqual(self.stored_inbox("bob"), ["kept", "new"])
 
     def test_one_login_publishes_all_key_rotations_that_a_restore_has_rolled_back(self):
         (a,) = self.found("a")
@@ -340,7 +339,7 @@ class Clients(Operating):
         self.serving(a)
         self.talk("id", "publish", "alice", "--privacy", "required")
         self.send("bob", "alice", "--privacy", "required", "to the newest key")
-        self.assertEqual(self.inbox("alice"), ["to the newest key"])
+        self.assertEqual(self.stored_inbox("alice"), ["to the newest key"])
 
     def test_an_app_reads_an_inbox_that_has_grown_past_its_old_position(self):
         (a,) = self.found("a")
@@ -384,7 +383,7 @@ console.log(JSON.stringify(pauses))
 
     def test_an_app_writes_on_although_the_cluster_has_lost_proven_messages(self):
         (a,) = self.found("a")
-        bob = self.talk("id", "show", "bob")[0]["permalink"]
+        bob = self.permalink_of("bob")
         self.app()
         self.order("backup", self.here / "old")
         proven = """

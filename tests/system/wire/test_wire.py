@@ -213,14 +213,17 @@ class BeforeLogin(unittest.TestCase):
                         enhanced(self.known), mqtt.subscribe(5, 1, [("signet/v1/inbox", 1)]),
                         mqtt.auth(0x19, METHOD, hello(self.known)), mqtt.auth(0x18, "another", bytes(64)),
                         mqtt.auth(0x18, METHOD, bytes(63)),
-                        mqtt.packet(mqtt.AUTH, b"\x18\x00"), mqtt.packet(mqtt.AUTH), b"\xff\xff\xff\xff\xff",
-                        b"\xf0\x03\x18"):  # the last one is incomplete
+                        mqtt.packet(mqtt.AUTH, b"\x18\x00"), mqtt.packet(mqtt.AUTH), b"\xff\xff\xff\xff\xff"):
             wire = self.challenge(self.known)
             challenge = len(wire.said)
-            said = wire.send(content).to_the_end()
-            self.assertLessEqual(len(said), LIMIT)
-            rest = said[challenge:]
-            self.assertTrue(rest == b"" or (rest[0] == 0x20 and rest[3] >= 0x80), (content[:8].hex(), rest.hex()))
+            self.assert_refused_after(challenge, wire.send(content), content)
+
+    def assert_refused_after(self, challenge, wire, content):
+        said = wire.to_the_end()
+        self.assertTrue(wire.closed)
+        self.assertLessEqual(len(said), LIMIT)
+        rest = said[challenge:]
+        self.assertTrue(rest == b"" or (rest[0] == 0x20 and rest[3] >= 0x80), (content[:8].hex(), rest.hex()))
 
     def test_what_is_sent_behind_connect_does_nothing(self):
         behind = mqtt.subscribe(5, 1, [("signet/v1/inbox", 1), ("signet/v1/session", 1)]) + \
@@ -232,10 +235,10 @@ class BeforeLogin(unittest.TestCase):
                          bytes.fromhex("20020005"))
 
     def test_a_login_that_is_never_finished_ends(self):
-        wire = self.challenge(self.known)
-        said = wire.to_the_end()
-        self.assertTrue(wire.closed)
-        self.assertLessEqual(len(said), LIMIT)
+        # Nothing, and an incomplete packet. Both wait for the same timeout.
+        wires = {content: self.challenge(self.known).send(content) for content in (b"", b"\xf0\x03\x18")}
+        for content, wire in wires.items():
+            self.assert_refused_after(len(wire.said), wire, content)
 
     def test_connects_that_ask_for_what_there_is_not(self):
         expected = [
