@@ -47,10 +47,10 @@ def check_inboxes(env: Environment, person: CommandLine) -> None:
     env.model.note_read(person.name)
 
 
-def stored_tokens(env: Environment, node: Node) -> set[str]:
-    """It skips the start of the log, where the programs of the bots would take most of the time."""
-    done = node.signet("log", node.data, "--contents", "--json", "--from", env.first_message_index, check=False)
-    bodies = re.findall(r'"body":"([0-9a-f]*)"', done.stdout)
+def stored_tokens(node: Node) -> set[str]:
+    bodies = re.findall(
+        r'"body":"([0-9a-f]*)"', node.signet("log", node.data, "--contents", "--json", check=False).stdout
+    )
     return {token for body in bodies for token in TOKEN.findall(bytes.fromhex(body).decode("latin-1"))}
 
 
@@ -59,7 +59,7 @@ def check_stores(env: Environment) -> None:
     is_on_disks = not env.keeps_files_in_bucket()
     deleted = [each for each in env.model.all() if each.is_deleted_everywhere() and each.channel in ("direct", "room")]
     for node in env.cluster.nodes:
-        stored = stored_tokens(env, node)
+        stored = stored_tokens(node)
         files = {path.stem for path in node.data.glob("files/*")}
         for message in deleted:
             # What a room did with a message is a turn, which the rule for read messages does not cover.

@@ -51,7 +51,6 @@ class Environment:
         self.bots: dict[str, str] = {}
         self.guests = 0
         self.idle_app_processes: list[AppProcess] = []
-        self.first_message_index = 1  # of the log; the entries before it hold no message of the model
         # A seed has either people or the recorded load.
         self.people: dict[str, Person] = {}
         self.recorded: RecordedLoad | None = None

@@ -138,7 +138,6 @@ class Schedule:
                 self.env.add_people_and_bots()
             for name in self.workloads:
                 getattr(WORKLOADS[name], "prepare", lambda _: None)(self.env)
-            self.env.first_message_index = self.env.leader().replica()["applied_index"]
             self.step_every_workload()
             for _ in range(rounds):
                 self.run_round(self.next_operation())
