@@ -19,9 +19,9 @@ function(signet_compile_by_room)
 endfunction()
 
 # signet_merge_directories(TARGET DIRECTORY...): compiles these directories of a target as one file, so that the templates which they share
-# are instantiated once. Their private names must differ. Release and sanitizer builds keep one file for each directory, to limit memory.
+# are instantiated once. Their private names must differ. Sanitizer builds keep one file for each directory, to limit memory.
 function(signet_merge_directories target first)
-  if(NOT SIGNET_QUICK_BUILD)
+  if(SIGNET_SANITIZE)
     return()
   endif()
   set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # a few files gain nothing from them, and ccache cannot store them

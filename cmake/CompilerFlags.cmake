@@ -9,6 +9,13 @@ else()
   set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
 endif()
 
+# signet_optimise_for_size(TARGET...): for code in which a node spends little time. The compiler inlines less, and takes a quarter less time.
+function(signet_optimise_for_size)
+  foreach(target IN LISTS ARGN)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release,RelWithDebInfo>:-Os>)
+  endforeach()
+endfunction()
+
 add_library(signet_flags INTERFACE)
 target_include_directories(signet_flags INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/schema")
 target_compile_options(signet_flags INTERFACE

@@ -9,6 +9,7 @@ target_link_libraries(signet_storage PUBLIC signet_messages signet_net nlohmann_
 add_library(signet_setup STATIC ${setup})
 target_link_libraries(signet_setup PUBLIC signet_storage spdlog::spdlog tomlplusplus::tomlplusplus PRIVATE signet_flags)
 
+signet_optimise_for_size(signet_setup)
 signet_compile_by_room(signet_storage signet_setup)
 signet_merge_directories(signet_storage views apply cluster compaction files lmdb log metadata peer raft replica retention snapshot tables)
 signet_merge_directories(signet_storage backup file_bucket repair s3 seals)
