@@ -3,7 +3,7 @@
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/clock/node_clock.hpp"
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 #include "storage/backup/bucket_claim.hpp"
 #include "storage/backup/erasure_list.hpp"
 #include "storage/metadata/rows.hpp"
@@ -90,7 +90,7 @@ void backup_schedule::start_record(const running_node& at) {
 }
 
 void backup_schedule::take_results(const backup_settings& settings, steady_ms now) {
-  const std::int64_t records_apart_s = test_period_ms("SIGNET_TEST_RECORDS_APART_MS", 5'000) / 1'000;
+  const std::int64_t records_apart_s = test_value("SIGNET_TEST_RECORDS_APART_MS", 5'000) / 1'000;
   const std::int64_t checks_apart_s = 3 * records_apart_s;
   if (const auto said = backup_.poll(settings, now); !said.is_null()) {
     take_backup_result(said);

@@ -1,7 +1,7 @@
 #include "actors/admin/scheduled_command.hpp"
 
 #include "messages/util/json_input.hpp"
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 #include "storage/setup/bucket_variables.hpp"
 
 #include <spdlog/spdlog.h>
@@ -63,7 +63,7 @@ void scheduled_command::take_failure(const std::string& why, const backup_settin
   if (!awaits_takeover || !advises_takeover(problem()))
     spdlog::error("{} problem=\"{}\"", event_, why);
   set_problem(std::move(failed));
-  const std::int64_t takeover_retry_s = test_period_ms("SIGNET_TEST_TAKEOVER_RETRY_MS", takeover_retry_ms) / 1'000;
+  const std::int64_t takeover_retry_s = test_value("SIGNET_TEST_TAKEOVER_RETRY_MS", takeover_retry_ms) / 1'000;
   schedule(now, std::min(awaits_takeover ? takeover_retry_s : retry_s_, settings.interval_s));
 }
 

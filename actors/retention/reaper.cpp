@@ -1,7 +1,7 @@
 #include "actors/retention/reaper.hpp"
 
 #include "actors/supervision/guard.hpp"
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/retention/steps.hpp"
 
@@ -52,7 +52,7 @@ void with_store(reaper_self self, const std::function<void(const storage::read_t
 
 void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_on) {
   const auto& services = self->state.services;
-  static const std::uint64_t usual_ms = test_period_ms("SIGNET_TEST_RETENTION_STEP_MS", gathered_ms);
+  static const std::uint64_t usual_ms = test_value("SIGNET_TEST_RETENTION_STEP_MS", gathered_ms);
   const auto gathered = services.restored->is_closed() ? 1 : usual_ms;
   const wall_ms until{value(services.clock->sure()) / gathered * gathered};
   if (self->state.now.surely && !searches_on && storage::is_step_due(txn, until))

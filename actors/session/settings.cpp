@@ -1,6 +1,6 @@
 #include "actors/session/settings.hpp"
 
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 #include "storage/setup/settings.hpp"
 
 #include <algorithm>
@@ -30,8 +30,8 @@ session_settings session_settings_from(const node_settings& settings) {
   // What waits and one publish more must fit the buffer, or a client that reads could never get it.
   out.outbound_packet_bytes = std::min(out.outbound_packet_bytes, out.output_pause_bytes);
   out.batches_per_second = u32(limits.batches_per_second);
-  out.output_stalled_ms = test_period_ms("SIGNET_TEST_OUTPUT_STALLED_MS", out.output_stalled_ms);
-  out.proof_ms = test_period_ms("SIGNET_TEST_PROOF_MS", out.proof_ms);
+  out.output_stalled_ms = test_value("SIGNET_TEST_OUTPUT_STALLED_MS", out.output_stalled_ms);
+  out.proof_ms = test_value("SIGNET_TEST_PROOF_MS", out.proof_ms);
   return out;
 }
 

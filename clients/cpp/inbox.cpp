@@ -1,7 +1,7 @@
 #include "clients/cpp/inbox.hpp"
 
 #include "clients/cpp/encryption_keys.hpp"
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 
 #include <algorithm>
 
@@ -82,7 +82,7 @@ bool inbox::needs_receive() {
 }
 
 result<std::vector<clients::message>> inbox::receive(deadline until) {
-  static const std::size_t limit = test_period_ms("SIGNET_TEST_UNACKNOWLEDGED_MAX", unacknowledged_max);
+  static const std::size_t limit = test_value("SIGNET_TEST_UNACKNOWLEDGED_MAX", unacknowledged_max);
   if (unacknowledged_.size() - to_repeat_.size() >= limit)
     return fail(ec::overloaded,
                 std::to_string(unacknowledged_.size()) + " messages are not acknowledged; call acknowledge()");

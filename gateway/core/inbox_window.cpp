@@ -1,7 +1,7 @@
 #include "gateway/core/inbox_window.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
-#include "messages/util/test_periods.hpp"
+#include "messages/util/test_values.hpp"
 
 #include <cassert>
 
@@ -15,7 +15,7 @@ constexpr std::chrono::seconds cache_lifetime{4};
 constexpr std::chrono::seconds receiver_keep_alive_period{10};
 
 std::chrono::milliseconds receiver_idle_max() {
-  return std::chrono::milliseconds{test_period_ms("SIGNET_TEST_RECEIVER_IDLE_MS", 60'000)};
+  return std::chrono::milliseconds{test_value("SIGNET_TEST_RECEIVER_IDLE_MS", 60'000)};
 }
 
 bool ignores_message(const account_config& account, const received& what) {
@@ -37,7 +37,9 @@ void inbox_window::add_from_start(const consumer_ptr& consumer) {
   add(consumer);
   must_follow_progress_ = must_follow_progress_ || consumer->wants_progress();
   settle_acknowledged();
-  if (context_.now() > cache_expires_)
+  // The settings may have changed, and a message is discarded only while it is read.
+  const auto is_ignored = [&](const received_ptr& each) { return ignores_message(*context_.config, *each); };
+  if (context_.now() > cache_expires_ || std::ranges::any_of(cache_, is_ignored))
     drop_cache();
   if (is_cache_complete_)
     return consumers_.give(consumer.get(), {cache_.begin(), cache_.end()});
@@ -226,7 +228,7 @@ void inbox_window::finish_saving(const status& how) {
 }
 
 void inbox_window::note_failure(const error& why) {
-  if (outstanding_.size() >= test_period_ms("SIGNET_TEST_UNACKNOWLEDGED_MAX", client_core::inbox::unacknowledged_max))
+  if (outstanding_.size() >= test_value("SIGNET_TEST_UNACKNOWLEDGED_MAX", client_core::inbox::unacknowledged_max))
     log_warning("too_many_unacknowledged", context_.subject(),
                 log_field("next", "acknowledge the inbox with QoS 1 or over HTTP, or discard a sender's messages with "
                                   "signet gateway set --ignore from/SENDER/#"));

@@ -187,13 +187,13 @@ class Delivery(MqttTest):
         self.assertIn(f"topic={json.dumps('from/bob/' + kind)} ", line)
 
     def test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded(self) -> None:
-        # In both forms, the messages exceed the gateway's cache of 4 MiB, so the new setting makes it read them again.
-        limit, count, text = scaled(small=(1_024, 1_200, "x" * 5_000), full=(65_536, 68_000, "x"))
+        # The messages fit into the gateway's cache of 4 MiB only in the small form.
+        limit, count = scaled(small=(1_024, 1_200), full=(65_536, 68_000))
         self.addCleanup(self.gateway.restart)
         self.gateway.restart(**scaled(small={"SIGNET_TEST_UNACKNOWLEDGED_MAX": str(limit)}, full={}))
         account = self.add_account()
         self.gateway.add_person("mallory")
-        self.gateway.send(account.name, text, "--count", count, "--privacy", "off", author="mallory")
+        self.gateway.send(account.name, "x", "--count", count, "--privacy", "off", author="mallory")
         self.gateway.send(account.name, "wanted")
         reader = self.subscriber(account, "from/bob")
         self.gateway.wait_for_log("too_many_unacknowledged", account.name, "--ignore")
