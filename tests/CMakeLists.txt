@@ -14,8 +14,8 @@ function(signet_add_test)
     list(PREPEND program "${GNU_TIME}" --quiet --append "--output=${PROJECT_BINARY_DIR}/test-times.txt" "--format=%e %U %S ${test_NAME}")
   endif()
   add_test(NAME ${test_NAME} COMMAND ${program} ${test_COMMAND})
-  set_property(TEST ${test_NAME} PROPERTY ENVIRONMENT_MODIFICATION
-    "PYTHONPATH=set:${PROJECT_SOURCE_DIR}" "PYTHONPYCACHEPREFIX=set:${PROJECT_BINARY_DIR}/bytecode")
+  set_property(TEST ${test_NAME} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=set:${PROJECT_SOURCE_DIR}"
+    "PYTHONPYCACHEPREFIX=set:${PROJECT_BINARY_DIR}/bytecode" PYTHONDONTWRITEBYTECODE=unset:)
   if(CCACHE)  # lets a later run reuse the examples that tests compile under /tmp
     set_property(TEST ${test_NAME} APPEND PROPERTY ENVIRONMENT_MODIFICATION CMAKE_CXX_COMPILER_LAUNCHER=set:${CCACHE} CCACHE_BASEDIR=set:/tmp)
   endif()

@@ -234,10 +234,21 @@ set_tests_properties(system_around system_retention system_roster PROPERTIES FIX
 signet_system_test(cluster_demo 300 COMMAND "${PROJECT_SOURCE_DIR}/tools/cluster" demo)
 set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools_cluster)
 
+# The default run shortens some periods and limits of the product. CI also runs these cases with the real ones.
+signet_system_test(real_limits 900 COMMAND "${SIGNET_TEST_PYTHON}" -m unittest
+  tests.system.gateway.test_gateway_idle.IdleInbox
+  tests.system.gateway.test_gateway_delivery.Delivery.test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded
+  tests.system.bucket.test_disaster.Disaster.test_three_nodes_and_a_bucket)
+set_property(TEST system_real_limits APPEND PROPERTY ENVIRONMENT_MODIFICATION SIGNET_SMALL_SCALE=unset:)
+signet_only_in_ci(system_real_limits)
+
 # The longest ones begin first, so that none of them is left alone at the end.
-set_tests_properties(javascript_packages system_limits system_javascript_thin system_messenger system_private PROPERTIES COST 120)
+set_tests_properties(javascript_packages system_limits system_javascript_thin system_messenger system_real_limits
+  system_javascript_expired-changes system_javascript_restore PROPERTIES COST 120)
 set_tests_properties(system_retention system_file_inventory system_room system_tutorials system_watching system_bucket system_roster
-  PROPERTIES COST 50)
+  system_newest_data system_stale_restore system_gateway_faults system_disaster system_recovery_record system_gateway_failover
+  system_javascript_admins system_javascript_repeated-posts system_javascript_recovery-restore system_javascript_room-removal
+  system_javascript_lifetimes PROPERTIES COST 50)
 if(NOT SIGNET_SANITIZE)
   set_tests_properties(system_installing system_cpp_client system_debian_packages PROPERTIES COST 80)
 endif()
