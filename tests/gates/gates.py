@@ -40,7 +40,7 @@ rooms = {
     "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/"),
     "sodium": (r"^messages/envelope/", r"^messages/(seams|bytes|util/base64)\.cpp$", r"^storage/lmdb/",
                r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
-    "seccomp.h": (r"^actors/bots/sandbox/",),
+    "seccomp.h": (r"^actors/bots/sandbox/", r"^tools/bench/slow_flushes/"),
 }
 for f in code:
     for target in re.findall(r"#include <([^>]+)>", text[f]):
