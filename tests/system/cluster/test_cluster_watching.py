@@ -7,7 +7,7 @@ import unittest
 
 from tests.system.client.signet_client import mqtt
 from tests.system.client.signet_client.client import METRICS, STATUS
-from tests.system.cluster.test_sessions import Sessions
+from tests.system.cluster.test_sessions import Sessions, setUpModule  # noqa: F401
 
 BOTH = (STATUS, METRICS)
 

@@ -187,8 +187,8 @@ class Delivery(MqttTest):
         self.assertIn(f"topic={json.dumps('from/bob/' + kind)} ", line)
 
     def test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded(self) -> None:
-        # The messages fit into the gateway's cache of 4 MiB only in the small form.
-        limit, count = scaled(small=(1_024, 1_200), full=(65_536, 68_000))
+        # The last delivery below the limit can exceed it. The messages fit into the gateway's cache of 4 MiB only in the small form.
+        limit, count = scaled(small=(1_024, 3_500), full=(65_536, 68_000))
         self.addCleanup(self.gateway.restart)
         self.gateway.restart(**scaled(small={"SIGNET_TEST_UNACKNOWLEDGED_MAX": str(limit)}, full={}))
         account = self.add_account()
