@@ -17,7 +17,6 @@ add_dependencies(signet_cli signet_cli_python)
 target_include_directories(signet_cli PRIVATE "${PROJECT_BINARY_DIR}")
 target_link_libraries(signet_cli PUBLIC signet_gateway CLI11::CLI11 PRIVATE signet_flags)
 
-signet_optimise_for_size(signet_cli)
 signet_compile_by_room(signet_cli)
 signet_merge_directories(signet_cli cli backup bench bots doctor gateway messages node)
 signet_merge_directories(signet_cli setup)
