@@ -109,8 +109,8 @@ std::string explain_other_encoding(const std::string& name, const std::string& p
   return name + " " + problem +
          ". It encrypts nothing new, but keep it unchanged for what it still opens. Next: copy it, save it as UTF-8, "
          "and use the copy; the same words saved as UTF-8 give the same key. "
-         "For UTF-16, run: iconv -f UTF-16 -t UTF-8 FILE. "
-         "For Windows-1252 or random bytes, run: head -n 1 FILE | iconv -f WINDOWS-1252 -t UTF-8";
+         "For UTF-16, run: (umask 077; iconv -f UTF-16 -t UTF-8 FILE >COPY). "
+         "For Windows-1252 or random bytes, run: (umask 077; head -n 1 FILE | iconv -f WINDOWS-1252 -t UTF-8 >COPY)";
 }
 
 std::string explain_misread_key(const std::string& name) {
