@@ -204,6 +204,13 @@ class Canary:
         """One message through this node, or the one that is still unanswered. Returns the log index, or None."""
         return self.send(self.author(node), node.name, timeout)
 
+    def write_new(self, node):
+        """Like `write`, but only a message that is sent now counts. The answer to an earlier one may lie in the socket
+        of a process that has ended since."""
+        if self.author(node).waiting and self.write(node) is None:
+            return None
+        return self.write(node)
+
     def send(self, author, name, timeout=3, count=1):
         author.patience = timeout
         try:

@@ -60,7 +60,7 @@ class RecordedLoad:
             self.env.restart_exited_nodes()
             waiting = [node for node, index in indexes.items() if not index]
             with concurrent.futures.ThreadPoolExecutor(len(indexes)) as pool:
-                indexes.update(zip(waiting, (index or 0 for index in pool.map(self.canary.write, waiting))))
+                indexes.update(zip(waiting, (index or 0 for index in pool.map(self.canary.write_new, waiting))))
             return all(indexes.values()) and all(
                 node.replica().get("applied_index", 0) >= max(indexes.values()) for node in indexes
             )
