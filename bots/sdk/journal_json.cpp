@@ -171,6 +171,8 @@ bool read_step_request(json_fields& from, turn_request& request) {
 void write_journal_fields(json& into, const turn_result& result) {
   write_flag(into, "needs_journal", result.needs_journal);
   write_flag(into, "begin", result.begin);
+  if (result.continued_ms)
+    into["continued_ms"] = *result.continued_ms;
   if (!result.journal)
     return;
   auto& out = into["journal"];
@@ -203,6 +205,7 @@ void write_journal_fields(json& into, const turn_result& result) {
 void read_journal_fields(json_fields& from, bool failed, turn_result& result) {
   result.needs_journal = from.find_bool("needs_journal").value_or(false) && !failed;
   result.begin = from.find_bool("begin").value_or(false) && !failed;
+  result.continued_ms = from.find_number("continued_ms", 0, UINT32_MAX);
   if (const auto* update = from.find("journal"); update && !failed)
     result.journal = update_from_json(*update);
 }

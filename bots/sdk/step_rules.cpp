@@ -3,6 +3,7 @@
 #include "json_fields.hpp"
 
 #include <algorithm>
+#include <cassert>
 #include <charconv>
 #include <set>
 
@@ -38,7 +39,7 @@ bool is_name_on_one_line(const std::string& name) {
 std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
                                         wall_ms now) {
   actor_mail out{.kind = mail_kind::refusal, .actor = std::string{step_sender} + std::to_string(step.wanted.index)};
-  if (!result.error && result.mail.size() == 1 && result.mail.front().answers()) {
+  if (is_outcome(result)) {
     out.kind = result.mail.front().kind;
     out.type = result.mail.front().type;
     out.body = result.mail.front().body;
@@ -51,6 +52,21 @@ std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& 
   out.type = has_timed_out ? step_late_type : step_failed_type;
   out.body = to_bytes(as_bytes(result.error.value_or("its result has no answer, refusal or error")));
   return out;
+}
+
+bool is_outcome(const turn_result& of_step) {
+  return !of_step.error && of_step.mail.size() == 1 && of_step.mail.front().answers();
+}
+
+turn_request continuation_of(turn_request then, const turn_result& of_step) {
+  assert(is_outcome(of_step));
+  const auto& outcome = of_step.mail.front();
+  auto& mail = std::get<actor_mail>(then.cause);
+  mail.kind = outcome.kind;
+  mail.type = outcome.type;
+  mail.body = outcome.body;
+  then.now = wall_ms{value(then.now) + of_step.continued_ms.value()};
+  return then;
 }
 
 std::optional<std::string> check_steps_and_signals(const journal_update& update) {

@@ -22,6 +22,11 @@ struct step_progress {
 std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
                                         wall_ms now);
 
+/// Whether the result of a step is an answer or a refusal, and not a failed attempt.
+bool is_outcome(const turn_result& of_step);
+/// Completes the turn `then` of a step with the outcome and the time. Requires an outcome with `continued_ms`.
+turn_request continuation_of(turn_request then, const turn_result& of_step);
+
 /// Why the steps or signals of a suspension are invalid; nothing: they are valid.
 std::optional<std::string> check_steps_and_signals(const journal_update& update);
 

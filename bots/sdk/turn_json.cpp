@@ -295,9 +295,13 @@ static json object_with_capacity(std::size_t members) {
   return out;
 }
 
-std::string to_line(const turn_request& request) {
-  if (request.step || request.stop)
-    return step_request_to_json(request).dump();
+static json request_to_json(const turn_request& request) {
+  if (request.step || request.stop) {
+    auto out = step_request_to_json(request);
+    if (request.then)
+      out["then"] = request_to_json(*request.then);
+    return out;
+  }
   auto out = object_with_capacity(16);
   out["id"] = request.id;
   out["bot"] = request.bot.hex();
@@ -312,16 +316,20 @@ std::string to_line(const turn_request& request) {
   out[name_of(request.cause)] = std::visit([](const auto& cause) { return cause_to_json(cause); }, request.cause);
   write_actor_fields(out, request);
   write_journal_fields(out, request);
-  return out.dump();
+  return out;
 }
 
-turn_request read_request(std::string_view line) {
-  const auto object = parse_object(line, request_bytes_max);
+std::string to_line(const turn_request& request) { return request_to_json(request).dump(); }
+
+static turn_request request_from_json(const json& object) {
   json_fields fields{object, "request"};
   turn_request request;
   request.id = fields.get_number("id");
-  if (read_step_request(fields, request))
+  if (read_step_request(fields, request)) {
+    if (const auto* then = fields.find("then"))
+      request.then = std::make_shared<const turn_request>(request_from_json(*then));
     return request;
+  }
   request.bot = fields.get_id<permalink>("bot");
   request.user = fields.get_id<permalink>("user");
   request.number = fields.get_number("number");
@@ -337,6 +345,8 @@ turn_request read_request(std::string_view line) {
   read_journal_fields(fields, request);
   return request;
 }
+
+turn_request read_request(std::string_view line) { return request_from_json(parse_object(line, request_bytes_max)); }
 
 std::string to_line(const turn_result& result, const turn_request& of) {
   auto out = object_with_capacity(8);

@@ -13,6 +13,7 @@
 
 #include <array>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -260,6 +261,8 @@ struct turn_request {
   std::optional<handler_cache_order> cache{};
   std::optional<std::uint32_t> step{};    ///< this is no turn: it runs this member of the wait in which `journal` ends
   bool stop = false;                      ///< this is no turn and has no result: the step with this id is to stop
+  /// With `step`: the turn that its outcome causes, which the program may run at once. See continuation_of().
+  std::shared_ptr<const turn_request> then{};
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -313,6 +316,8 @@ struct turn_result {
   std::vector<http_wanted> more_http{};  ///< are sent together with `http`
   bool http_first = false;               ///< the first response is enough
   bool needs_journal = false;            ///< the program lacks the cached handler; nothing else counts
+  /// Of a step: the program now runs turn_request::then, at that turn's time plus this. Its result follows.
+  std::optional<std::uint64_t> continued_ms{};
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.
