@@ -94,6 +94,11 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     return new Diagnostics(request, sendProgress).perform(() => this.#turn(request, signal))
   }
 
+  /** @internal */
+  findContinuation(step: TurnRequest): TurnRequest['cache'] {
+    return this.#invocations.findContinuation(step)
+  }
+
   async #turn(request: TurnRequest, signal?: AbortSignal): Promise<TurnResult> {
     const kindName = request.actor && splitOnce(request.actor, '/')[0]
     const kind = kindName ? this.#kinds.get(kindName) : (this as Kind<State> as Kind)

@@ -17,6 +17,10 @@ export function readContent({ text = '', base64 }: Content): Buffer {
   return base64 === undefined ? Buffer.from(text) : Buffer.from(base64, 'base64url')
 }
 
+export function sizeOfContent({ text = '', base64 }: Content): number {
+  return base64 === undefined ? Buffer.byteLength(text) : Buffer.byteLength(base64, 'base64url')
+}
+
 export function writeRecorded(name: string, answer: Buffer): Recorded {
   return isUtf8(answer) ? { name, answer: answer.toString() } : { name, base64: answer.toString('base64url') }
 }

@@ -16,7 +16,7 @@ export function createCallback({ now, step, changes }: Execution, type: string, 
     throw new BotError("c.callback takes the type of a signal, as in c.callback('Decide')")
   const { user, seed, number, now_ms } = step.request
   const token = user + sha256(`callback ${seed} ${changes.timers.length}`).slice(0, 32)
-  changes.timers.push({
+  changes.addTimer({
     name: timerOfCallback(token),
     due_ms: Math.max(1, now_ms + expiresIn),
     text: `${number} ${type}`

@@ -1,17 +1,18 @@
 import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from './attachments.js'
 import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
 import { createCallback } from './callbacks.js'
+import { checkMail } from './changes.js'
 import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
 import type { Execution } from './execution.js'
 import { decodeKey, type Key } from './keys.js'
+import { LIMITS, checkLimit } from './limits.js'
 import { Member } from './member.js'
 import { addressMail, composeMail, composeMessage, composeObject, reply, sendMessage } from './messages.js'
 import type { MailOptions, MessageOptions } from './messages.js'
 import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
 import type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
-import { findSetting } from './recorded-settings.js'
 import type { Mail, Message, Sealed, Timer, TimerChange, Version } from './protocol.js'
 import { checkSchedule } from './schedule.js'
 import { makePolicy, type StepOptions } from './step-function.js'
@@ -140,7 +141,7 @@ export class Context<State = unknown> {
     return this.#execution.step.request.now_ms
   }
 
-  /** Like Math.random, but a replay draws the same numbers. */
+  /** Like Math.random, but a replay draws the same numbers in every kind of handler. */
   random(): number {
     this.#execution.checkUsable()
     return this.#execution.step.random()
@@ -148,8 +149,8 @@ export class Context<State = unknown> {
 
   /** Returns a value that `signet bot config` has set. Without a fallback, a missing setting fails the turn. */
   config(name: string, fallback?: string): string {
-    const { now, botName } = this.#execution
-    const value = this.#execution.readSetting(name) ?? fallback ?? findSetting(now, name)
+    const { botName } = this.#execution
+    const value = this.#execution.readSetting(name, fallback)
     if (value === undefined) throw new BotError(`a setting is missing: signet bot config ${botName} ${name}=VALUE`)
     return value
   }
@@ -178,7 +179,7 @@ export class Context<State = unknown> {
     const { type = 'text' } = options
     const message = type === 'text' ? writeContent(what as Body) : composeObject(type, what)
     const audience = [...new Set(people)].sort()
-    if (audience.length > 0) this.#execution.changes.sent.push({ audience, ...message })
+    if (audience.length > 0) this.#execution.changes.addMessage({ audience, ...message })
   }
 
   /** Sends the version of an object that follows `after`. Several people may receive the same version. */
@@ -262,7 +263,7 @@ export class Context<State = unknown> {
     if (!now.query && !handled.includes(`timer:${timer.name}`) && !handled.includes('timer:'))
       throw new BotError(`there is no handler for this timer; declare one with on('timer:${timer.name}', …)`)
     if (timer.due_ms === undefined) checkSchedule(timer, this.now)
-    changes.timers.push(timer)
+    changes.addTimer(timer)
   }
 
   /** Cancels a timer. */
@@ -270,9 +271,9 @@ export class Context<State = unknown> {
   /** Cancels all work that this actor or conversation has sent to that actor. */
   cancel(kind: string, key: Key): void
   cancel(...[name, ...key]: [string] | [string, Key]): void {
-    const { timers, mail } = this.#execution.changes
-    if (key.length === 0) timers.push({ name })
-    else mail.push({ kind: 'cancel', ...addressMail(this.#execution, name, key[0]) })
+    const { changes } = this.#execution
+    if (key.length === 0) changes.addTimer({ name })
+    else changes.addMail({ kind: 'cancel', ...addressMail(this.#execution, name, key[0]) })
   }
 
   // Actors and waits
@@ -283,8 +284,10 @@ export class Context<State = unknown> {
   tell(kind: string, key: Key, what: unknown, options: TellOptions = {}): void {
     checkOptions(options, ['type', 'personal', 'after'], 'c.tell')
     const delay = toMilliseconds(options.after ?? 0)
-    const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
-    this.#execution.changes.mail.push({ kind: 'tell', ...mail, due_ms: delay > 0 ? this.now + delay : undefined })
+    const { bot, actor } = addressMail(this.#execution, kind, key)
+    const due_ms = delay > 0 ? this.now + delay : undefined
+    const tell: Mail = { kind: 'tell', bot, actor, due_ms, ...composeMail(this.#execution, what, options) }
+    this.#execution.changes.addMail(tell)
   }
 
   /** Awaiting the call sends it. The result is the actor's reply: a text, or the value of `replyObject`. */
@@ -293,8 +296,10 @@ export class Context<State = unknown> {
   call(kind: string, key: Key, what: unknown, options: CallOptions = {}): Call<unknown> {
     checkOptions(options, ['type', 'personal', 'within'], 'c.call')
     const within = Math.max(1, toMilliseconds(options.within ?? DAY))
-    const mail = { ...addressMail(this.#execution, kind, key), ...composeMail(this.#execution, what, options) }
-    return new Call(this.#execution, new Member(within, { mail: { kind: 'call', ...mail } }))
+    const { bot, actor } = addressMail(this.#execution, kind, key)
+    const call: Mail = { kind: 'call', bot, actor, ...composeMail(this.#execution, what, options) }
+    checkMail(call)
+    return new Call(this.#execution, new Member(within, { mail: call }))
   }
 
   /** Tells each actor in a list, or one for each key of a table, over as many turns as that takes. Await it. */
@@ -326,6 +331,7 @@ export class Context<State = unknown> {
     if (!this.#execution.now.actor) throw new BotError('only an actor receives signals; in a conversation, use c.ask')
     if (typeof type !== 'string' || !type)
       throw new BotError("c.signal takes the type of a mail, as in c.signal('Decide')")
+    checkLimit(LIMITS.typeBytes, Buffer.byteLength(type))
     return new Call(this.#execution, new Member(Infinity, { signal: type }))
   }
 
@@ -337,12 +343,13 @@ export class Context<State = unknown> {
 
   /** In the function of a step: sends a text to the user's open connections. It is not stored, and can be lost. */
   progress(text: string): void {
-    if (this.#execution.now.step === undefined)
-      throw new BotError('c.progress works only in the function of a step; use c.run, or send a message')
     // A shared connection can call back in the asynchronous context of another user's step.
     const diagnostics = Diagnostics.current
     const running = this.#execution.runningSteps
-    const own = diagnostics?.handler === this.#execution ? diagnostics : [...running].at(-1)
+    const isOwnContext = diagnostics?.handler === this.#execution
+    if (isOwnContext && running.size === 0 && !this.#execution.isInStep)
+      throw new BotError('c.progress works only in the function of a step; use c.run, or send a message')
+    const own = isOwnContext ? diagnostics : [...running].at(-1)
     for (const part of toUnicode(String(text ?? '')).match(/.{1,1024}/gsu) ?? []) own?.sendProgress?.(part)
   }
 

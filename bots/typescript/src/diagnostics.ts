@@ -1,17 +1,18 @@
 // Attributes what a handler prints with `console` to its actor, and suppresses what an earlier run has printed.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { format } from 'node:util'
+import type { DeterministicHandler } from './determinism.js'
 import type { TurnRequest, TurnResult } from './protocol.js'
 
 const INTERRUPTED_RUNS_MAX = 1024
 
-interface Handler {
+interface Handler extends DeterministicHandler {
   readonly now: TurnRequest
   readonly isInEffect: boolean
   readonly isRepeating: boolean
 }
 
-const current = new AsyncLocalStorage<Diagnostics>()
+const current = new AsyncLocalStorage<Diagnostics | undefined>()
 /** The number of prints of the runs that the node will repeat, by the seeds of their turns. */
 const interrupted = new Map<string, number>()
 const prints = new WeakMap<TurnRequest, number>()
@@ -30,6 +31,11 @@ export class Diagnostics {
     return current.getStore()
   }
 
+  /** Runs code that does not belong to the handler that has caused it. */
+  static outside<T>(work: () => T): T {
+    return current.getStore() ? current.run(undefined, work) : work()
+  }
+
   /** Whether keys and the messages of errors may be shown. */
   get isVerbose(): boolean {
     return this.request.config?.['signet:error_messages'] !== undefined
@@ -45,6 +51,14 @@ export class Diagnostics {
     if (interrupted.size >= INTERRUPTED_RUNS_MAX) interrupted.clear()
     if (result.begin || result.read || result.http) interrupted.set(this.request.seed, count)
     return result
+  }
+
+  /** Runs the request again from its start, within `perform`. */
+  repeat<T>(work: () => T): T {
+    const count = prints.get(this.request) ?? 0
+    prints.delete(this.request)
+    if (count > (interrupted.get(this.request.seed) ?? 0)) interrupted.set(this.request.seed, count)
+    return current.run(new Diagnostics(this.request, this.sendProgress), work)
   }
 
   /** Returns the arguments for `console`, or nothing if they are not to be printed. */
@@ -69,7 +83,7 @@ function filterConsole(): void {
     const print = console[name]
     console[name] = (...values: unknown[]) => {
       const shown = Diagnostics.current ? Diagnostics.current.filter(values) : values
-      if (shown) print(...shown)
+      if (shown) Diagnostics.outside(() => print(...shown))
     }
   }
 }

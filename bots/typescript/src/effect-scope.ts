@@ -9,7 +9,11 @@ export class EffectScope {
   #copy?: { given: unknown; original: unknown }
   #hasChangedSharedState = false
 
-  constructor(step: Step) {
+  constructor(
+    step: Step,
+    /** The function is that of a step, and not of an effect. */
+    readonly isOfStep = false
+  ) {
     this.#step = step
   }
 
@@ -25,6 +29,7 @@ export class EffectScope {
   /** Nothing else runs until `work` returns, so this also finds a change through a variable of the handler. */
   start<T>(work: () => T): T {
     const shared = this.#step.changes.state?.value
+    if (typeof shared !== 'object' || shared === null) return work()
     const before = structuredClone(shared)
     const result = work()
     this.#hasChangedSharedState = !isDeepStrictEqual(structuredClone(shared), before)

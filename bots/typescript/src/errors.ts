@@ -1,9 +1,21 @@
 import { Diagnostics } from './diagnostics.js'
 import { toUnicode } from './unicode.js'
 
+/** Between a handler's line and the check of a limit. A trace has only 10 frames by default. */
+const SDK_FRAMES_MAX = 12
+
 /** Fails a turn. The message is stored for the operator, so it must not quote what a user wrote. */
 export class BotError extends Error {
   override readonly name = 'BotError'
+}
+
+/** Another attempt would fail in the same way, so a turn that ends with this error is not retried. */
+export class FinalError extends BotError {
+  constructor(message: string) {
+    Error.stackTraceLimit += SDK_FRAMES_MAX
+    super(message)
+    Error.stackTraceLimit -= SDK_FRAMES_MAX
+  }
 }
 
 /** A wait has failed. A handler that does not catch this error refuses its own input with the same sentence. */
@@ -24,7 +36,10 @@ export class CallFailed extends Error {
 /** Returns a function that gives the file and line from which `callee` is being called now. */
 export function placeOfCaller(callee: (...values: never[]) => unknown): () => string {
   const trace: { stack?: string } = {}
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 2 // The first frame has no line if a function such as Array.map is the caller.
   Error.captureStackTrace(trace, callee)
+  Error.stackTraceLimit = stackTraceLimit
   return () => /([^\s(]+:\d+):\d+\)?$/m.exec(String(trace.stack))?.[1] ?? 'an unknown line'
 }
 

@@ -4,28 +4,33 @@
 // handler awaits stays pending. Unless the node has asked to cache the handler, the garbage collector then removes it.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
+import type { Changes } from './changes.js'
 import { Checkpoints } from './checkpoints.js'
 import { Diagnostics } from './diagnostics.js'
 import { EarlierStates } from './earlier-states.js'
 import { EffectScope } from './effect-scope.js'
-import { BotError, CallFailed, describeError } from './errors.js'
+import { BotError, CallFailed, FinalError, describeError } from './errors.js'
 import { FailedWaits } from './failed-waits.js'
+import { findDifference, fingerprintOf } from './fingerprint.js'
 import { Group, type Plan } from './group.js'
-import { findDifference, fingerprintOf, isContinuation, type PastTurn } from './journal.js'
+import { MOVED_RECORD, findRepeatable, isContinuation, type PastTurn } from './journal.js'
+import { LIMITS, checkLimit } from './limits.js'
 import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
 import { findSetting, RecordedSettings } from './recorded-settings.js'
 import { readRows } from './row-socket.js'
 import { CONTEXT_IN_STEP, type StepFunction } from './step-function.js'
-import { Changes, Step } from './step.js'
+import { Step } from './step.js'
+import type { TurnValues } from './turn-values.js'
 
 export type Outcome =
   | { kind: 'ended'; returned: unknown }
   | { kind: 'suspended'; journal: Suspension }
   | { kind: 'refused'; sentence: string; cancelled?: boolean }
-  | { kind: 'demands'; demand: Demand }
+  /** `origin` has the line at which a read fails if it exceeds the node's limit. */
+  | { kind: 'demands'; demand: Demand; origin?: FinalError }
   | ({ kind: 'failed' } & Failure)
 
-interface Failure {
+export interface Failure {
   error: unknown
   /** The name of the effect that has thrown. */
   outage?: string
@@ -53,26 +58,32 @@ export class Execution {
   cause: TurnRequest
   /** The step in which the call that started this invocation was answered. */
   answeredIn?: Step
-  hasReadSettings = false
-  /** The node may ask this process to keep the suspended handler. */
-  isResumable = false
+  /** A function that is not `async` may still return a promise. That shows when it first awaits the context. */
+  canWait = false
+  /** It has used the system's clock or randomness before that showed. */
+  mustRestart = false
+  isStarting = false
   turnsSeen = 1
   readonly unawaited = new Set<object>()
   readonly runningSteps = new Set<Diagnostics | undefined>()
   readonly earlierStates = new EarlierStates()
+  readonly settings = new RecordedSettings()
 
   #past: PastTurn[]
   #checkpoints: Checkpoints
   #suspended?: { plan: Plan; resume: () => void }
   #position = 0
+  #repeatable?: { from: number; before: number }
   /** The state that the previous step has left, as JSON. */
   #knownState?: string
   #outcome?: Outcome
   #onOutcome = (): void => {}
   #isClosed = false
   #isWaiting = false
+  /** The invocation has been pinned to its release by a wait. */
+  #hasBlocked = false
+  #hasUsedSystemValues = false
   #queue?: Promise<void>
-  readonly #settings = new RecordedSettings()
   readonly #failedWaits = new FailedWaits()
   readonly #effects: Promise<unknown>[] = []
 
@@ -87,7 +98,7 @@ export class Execution {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
     this.#checkpoints = new Checkpoints(now)
-    this.#settings.load(requests)
+    this.settings.load(requests)
     this.#past = isGivenUp ? [] : past
     this.cause = (isGivenUp ? requests.filter((each) => each.message).at(-1) : undefined) ?? requests[0] ?? now
     this.step = new Step(this.replayed?.request ?? now)
@@ -118,6 +129,14 @@ export class Execution {
     return this.#effectScope !== undefined
   }
 
+  get isInStep(): boolean {
+    return this.#effectScope?.isOfStep ?? false
+  }
+
+  get isInHandlerCode(): boolean {
+    return !this.#outcome && !this.now.query && this.now.given_up === undefined && !this.#effectScope
+  }
+
   /** Whether another run executes the same code as part of a turn. */
   get isRepeating(): boolean {
     return this.replayed !== undefined || this.#outcome?.kind === 'demands'
@@ -128,31 +147,41 @@ export class Execution {
     return running?.execution === this ? running.scope : undefined
   }
 
-  readSetting(name: string): string | undefined {
-    this.hasReadSettings = true
-    return this.#effectScope ? findSetting(this.now, name) : this.#settings.read(this.now, name)
+  readSetting(name: string, fallback?: string): string | undefined {
+    return this.#effectScope ? (findSetting(this.now, name) ?? fallback) : this.settings.read(this.now, name, fallback)
+  }
+
+  takeValues(): TurnValues | undefined {
+    this.#hasUsedSystemValues = !this.canWait
+    return this.canWait ? this.step.values : undefined
   }
 
   checkUsable(): void {
-    if (this.#isClosed) throw new BotError('the turn has ended; await everything that uses the context')
-    if (this.#effectScope && this.now.step !== undefined) {
-      this.#effectScope.hasUsedContext = true
+    const scope = this.#effectScope
+    if (scope?.isOfStep) {
+      scope.hasUsedContext = true
       throw new BotError(CONTEXT_IN_STEP)
     }
-    if (this.#effectScope) this.#failEffect({ error: new BotError(CONTEXT_IN_EFFECT), isFinal: true })
+    if (this.#isClosed) throw new BotError('the turn has ended; await everything that uses the context')
+    if (scope) this.#failEffect({ error: new BotError(CONTEXT_IN_EFFECT), isFinal: true })
   }
 
   run(handler: () => unknown): Promise<Outcome> {
-    return this.#untilOutcome(() => void this.#drive(handler))
+    return this.#untilOutcome(() => {
+      this.isStarting = true
+      void this.#drive(handler)
+      this.isStarting = false
+    })
   }
 
   /** Continues a suspended handler with the turns that it has not seen. */
   async resume(now: TurnRequest, past: PastTurn[]): Promise<Outcome> {
-    if (now.step !== undefined && past.length === 0) return this.#outcome as Outcome
     this.now = now
+    if (now.step !== undefined && past.length === 0) return this.#outcome as Outcome
     this.#past = past
-    this.#settings.load([...past.map((turn) => turn.request), now])
+    this.settings.load([...past.map((turn) => turn.request), now])
     this.#position = -1
+    this.#repeatable = undefined
     this.#checkpoints = new Checkpoints(now)
     this.#outcome = undefined
     this.#isClosed = false
@@ -168,7 +197,7 @@ export class Execution {
 
   /** Runs the function of a step, and throws if that has used the context. */
   async isolate(work: () => unknown): Promise<PromiseSettledResult<unknown>> {
-    const scope = new EffectScope(this.step)
+    const scope = new EffectScope(this.step, true)
     this.runningSteps.add(Diagnostics.current)
     const [ended] = await Promise.allSettled([
       runningEffect.run({ execution: this, scope }, async () => scope.start(work))
@@ -184,7 +213,7 @@ export class Execution {
   }
 
   undo(): void {
-    this.step.changes = new Changes()
+    this.step.undo()
     if (this.answeredIn === this.step) this.answeredIn = undefined
   }
 
@@ -197,20 +226,27 @@ export class Execution {
     this.end({ kind: 'failed', error: new BotError(message) })
   }
 
+  /** Unlike `fail`, it lets the calling code run on. Whatever that code does is discarded. */
+  failOnce(error: FinalError): void {
+    this.#record({ kind: 'failed', error })
+  }
+
   demand(demand: Demand): never {
     this.end({ kind: 'demands', demand })
   }
 
   /** A recorded turn has all the rows that it may read. */
   readRows(wanted: RowsWanted): Range {
+    checkLimit(LIMITS.reads, (this.step.request.ranges?.length ?? 0) + 1)
     if (this.replayed && this.#hasLackedRows())
       this.fail('it reads rows that it did not read then; rows that it read were erased')
-    return (this.replayed ? undefined : readRows(this.now, wanted)) ?? this.demand({ read: wanted })
+    const range = this.replayed ? undefined : readRows(this.now, wanted)
+    return range ?? this.end({ kind: 'demands', demand: { read: wanted }, origin: new FinalError('') })
   }
 
   /** Starts an operation at once, and delivers its result in order. */
   perform<T>(operation: () => T | Promise<T>): Promise<T> {
-    this.checkUsable()
+    this.#beginAsynchronousWork()
     if (this.#outcome) return new Promise(() => {})
     const started = (async () => operation())()
     started.catch(() => {})
@@ -241,13 +277,22 @@ export class Execution {
   }
 
   wait(plan: Plan): Promise<unknown> {
-    this.checkUsable()
+    this.#beginAsynchronousWork()
     if (this.#isWaiting) {
       const error = new BotError('two waits are awaited at the same time; use c.all or c.first, not those of Promise')
       this.#record({ kind: 'failed', error })
     }
     this.#isWaiting = true
     return this.#inOrder(() => this.#follow(plan))
+  }
+
+  #beginAsynchronousWork(): void {
+    this.checkUsable()
+    if (!this.isInHandlerCode) return
+    this.canWait = true
+    if (!this.#hasUsedSystemValues) return
+    this.mustRestart = true
+    this.#record({ kind: 'demands', demand: {} })
   }
 
   async #untilOutcome(start: () => void): Promise<Outcome> {
@@ -313,26 +358,35 @@ export class Execution {
     this.#isWaiting = false
     if (plan.mode === 'all' && plan.members.length === 0) return []
     const group = new Group(plan, this.step.request)
-    this.isResumable ||= group.needsResumableHandler
-    this.step.changes.mail.push(...group.start())
-    const fingerprint = fingerprintOf(this.step, group.shape, this.hasReadSettings)
+    this.step.changes.addMail(...group.start())
+    if (group.needsRecordedSettings) this.settings.startRecording()
+    this.#hasBlocked ||= plan.mode !== 'ask'
+    const fingerprint = fingerprintOf(this.step, group.shape, {
+      // A request may contain a secret, and a hash of it would allow the secret to be guessed.
+      requests: !this.settings.wereRead,
+      // A dialogue that is not pinned continues on the newest release, which may have reworded its messages.
+      output: this.#hasBlocked && this.settings.areRepeatable
+    })
     if (this.replayed) this.#checkReplay(this.replayed, group.awaits, fingerprint)
-    let update: Omit<Suspension, 'awaits'> = { fingerprint, keeps_state: this.step.stateBefore !== this.#knownState }
+    const keeps_state = this.step.stateBefore !== this.#knownState
+    let update: Omit<Suspension, 'awaits'> = { fingerprint, keeps_state, resumable: true }
     for (;;) {
       const isLastTurn = this.#position === this.#past.length - (this.now.step === undefined ? 0 : 1)
-      if (isLastTurn) await this.#suspend(plan, { ...group.suspension(this.openTo), ...update })
+      if (isLastTurn) await this.#suspend(plan, Object.assign(group.suspension(this.openTo), update))
       if (this.#takeNextTurn(group)) break
-      this.step.changes.mail.push(...group.proceed())
-      update = { fingerprint: '', continues: true }
+      this.step.changes.addMail(...group.proceed())
+      update = { fingerprint: '', continues: true, resumable: true }
     }
-    this.step.cancels = group.close()
+    this.step.setCancels(group.close())
     if (this.step.request.message) this.cause = this.step.request
     return this.#failedWaits.watch(plan.members, () => group.result())
   }
 
   #suspend(plan: Plan, journal: Suspension): Promise<void> {
-    if (this.isResumable && !journal.continues) this.step.outside.push(...this.#settings.takeNew())
-    this.#record({ kind: 'suspended', journal: this.isResumable ? { ...journal, resumable: true } : journal })
+    const { outside, request } = this.step
+    if (!journal.continues) outside.push(...this.settings.takeNew())
+    if (request.moved && !this.step.findRecorded(MOVED_RECORD)) outside.push({ name: MOVED_RECORD, answer: '' })
+    this.#record({ kind: 'suspended', journal: journal })
     return new Promise((resume) => (this.#suspended = { plan, resume }))
   }
 
@@ -348,10 +402,12 @@ export class Execution {
 
   #checkReplay(recorded: PastTurn, awaits: string, fingerprint: string): void {
     if (awaits !== recorded.awaits) this.fail(`it asks for ${awaits}`)
-    const difference = findDifference(recorded.fingerprint, fingerprint)
+    const { from, before } = (this.#repeatable ??= findRepeatable(this.#past, this.now))
+    const comparesOutput = from <= this.#position && this.#position < before
+    const difference = findDifference(recorded.fingerprint, fingerprint, comparesOutput)
     if (!difference) return
     if (this.#hasLackedRows()) this.fail(`${difference}; rows that it read were erased`)
-    this.fail(difference + (this.hasReadSettings ? '; if a setting has changed, set it back and retry' : ''))
+    this.fail(difference + (this.settings.wereRead ? '; if a setting has changed, set it back and retry' : ''))
   }
 
   #hasLackedRows(): boolean {

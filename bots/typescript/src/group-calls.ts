@@ -1,6 +1,6 @@
 // The calls of a wait. Those of a large group are sent and cancelled over several turns.
-import { readContent } from './bytes.js'
-import { BotError } from './errors.js'
+import { sizeOfContent } from './bytes.js'
+import { FinalError } from './errors.js'
 import type { Member } from './member.js'
 import { MEMBER_STEP, WAITS_MAX, addressOf, type Mail } from './protocol.js'
 
@@ -24,7 +24,7 @@ export class GroupCalls {
       if (!mail) continue
       const place = this.isLarge ? countUp(counts, addressOf(mail)) : index
       if (place === CALLS_TO_ONE_ACTOR_MAX)
-        throw new BotError(`a group has more than ${CALLS_TO_ONE_ACTOR_MAX} calls to one actor`)
+        throw new FinalError(`a group has more than ${CALLS_TO_ONE_ACTOR_MAX} calls to one actor; split it`)
       mail.call = firstNumber + place * MEMBER_STEP
       mail.deadline_ms = member.due
       this.#byNumber.set(`${mail.call} ${addressOf(mail)}`, member)
@@ -59,7 +59,7 @@ export class GroupCalls {
     let size = 0
     for (const [member, mail] of firstOf(this.#unsent, WAITS_MAX)) {
       if (this.isLarge && size >= PAGE_BYTES) break
-      size += readContent(mail).length
+      size += sizeOfContent(mail)
       page.push(mail)
       this.#unsent.delete(member)
       this.#open.set(member, mail)

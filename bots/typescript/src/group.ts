@@ -72,7 +72,8 @@ export class Group {
     return [mode, timeout !== undefined, ...members.map((member) => this.#shapeOf(member))].join()
   }
 
-  get needsResumableHandler(): boolean {
+  /** A changed setting could give the outcome of one such member to another. */
+  get needsRecordedSettings(): boolean {
     return this.#calls.isLarge || this.#plan.members.some(({ step, signal }) => step ?? signal)
   }
 

@@ -1,4 +1,6 @@
 // Bots for Signet in TypeScript: docs/bots/typescript.md.
+import './determinism.js'
+
 export type { ObjectVersion } from './attachments.js'
 export { Bot, type BotOptions, type Program } from './bot.js'
 export type { Body } from './bytes.js'

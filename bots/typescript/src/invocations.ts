@@ -1,8 +1,10 @@
-// Runs turns and steps, and keeps the suspended handlers that the node has asked this process to cache.
+// Runs turns and steps, in a cached handler or in one that is replayed from its journal.
+import { isAsyncFunction } from 'node:util/types'
 import { Context } from './context.js'
 import { Diagnostics } from './diagnostics.js'
 import { Execution, type Outcome } from './execution.js'
-import { readJournal } from './journal.js'
+import { HandlerCache } from './handler-cache.js'
+import { readJournal, type PastTurn } from './journal.js'
 import type { Kind, RetryOptions } from './kind.js'
 import type { FailureRule, TurnRequest, TurnResult } from './protocol.js'
 import { checkReturnedValue, resultOfQuery, resultOfTurn } from './results.js'
@@ -18,8 +20,8 @@ interface Invocation {
 export class Invocations {
   readonly #botName: string
   readonly #options: RetryOptions
-  readonly #cached = new Map<number, Invocation>()
-  #lastPreparation: Promise<unknown> = Promise.resolve()
+  readonly #cache = new HandlerCache<Invocation>()
+  readonly #preparations = new Map<number | undefined, Promise<unknown>>()
 
   constructor(botName: string, options: RetryOptions) {
     this.#botName = botName
@@ -28,21 +30,30 @@ export class Invocations {
 
   async turn(kind: Kind, request: TurnRequest): Promise<TurnResult> {
     const invocation = await this.#advance(kind, request)
-    if (!invocation) return { needs_journal: true }
-    const { execution, outcome, rule, place } = invocation
-    const result = request.query
-      ? resultOfQuery(execution, outcome)
-      : resultOfTurn(execution, checkReturnedValue(execution, outcome, place), rule)
-    execution.close()
-    if (request.cache && typeof result.journal === 'object') this.#cached.set(request.cache.key, invocation)
+    const result = invocation ? conclude(invocation, request) : { needs_journal: true }
+    this.#cache.release(request, typeof result.journal === 'object' ? invocation : undefined)
     return result
   }
 
-  /** Steps are prepared in order, because each one may rely on the replay for the one before. */
+  /** The steps of one handler are prepared in order, because each one may rely on the replay for the one before. */
   async step(kind: Kind, request: TurnRequest, signal: AbortSignal): Promise<TurnResult> {
-    const preparation = this.#lastPreparation.then(() => this.#prepareStep(kind, request))
-    this.#lastPreparation = preparation.catch(() => {})
-    return (await preparation)(signal)
+    const key = request.cache?.key
+    const prepare = () => this.#prepareStep(kind, request)
+    const preparation = this.#preparations.get(key)?.then(prepare, prepare) ?? prepare()
+    if (key !== undefined) this.#preparations.set(key, preparation)
+    try {
+      return (await preparation)(signal)
+    } finally {
+      if (this.#preparations.get(key) === preparation) this.#preparations.delete(key)
+    }
+  }
+
+  /** Returns the `cache` of a turn in the handler whose step has just ended, unless other steps are using that handler. */
+  findContinuation({ cache, journal = [] }: TurnRequest): TurnRequest['cache'] {
+    if (!cache || this.#preparations.has(cache.key)) return undefined
+    const from = cache.from + journal.length
+    const isIdle = this.#cache.peek(cache.key, from)?.execution.runningSteps.size === 0
+    return isIdle ? { key: cache.key, from, drop: [] } : undefined
   }
 
   async #prepareStep(
@@ -50,33 +61,43 @@ export class Invocations {
     request: TurnRequest
   ): Promise<(signal: AbortSignal) => TurnResult | Promise<TurnResult>> {
     const invocation = await this.#advance(kind, request)
+    const step = invocation?.execution.findStep(request.step as number)
+    this.#cache.release(request, step && invocation)
     if (!invocation) return () => ({ needs_journal: true })
     const { execution, outcome } = invocation
-    const step = execution.findStep(request.step as number)
-    if (!step) return () => resultOfTurn(execution, outcome, {})
-    if (request.cache) this.#cached.set(request.cache.key, invocation)
-    return (signal) => runStep(execution, step, signal)
+    return step ? (signal) => runStep(execution, step, signal) : () => resultOfTurn(execution, outcome, {})
   }
 
   /** Returns nothing if the request omits turns of a handler that is not cached. */
   async #advance(kind: Kind, request: TurnRequest): Promise<Invocation | undefined> {
     const past = readJournal(request.journal)
-    const cached = this.#takeCached(request)
+    const cached = this.#cache.take(request)
     if (request.cache?.from && !cached) return undefined
     const first = cached?.execution.cause ?? past[0]?.request ?? request
-    const now = request.step === undefined ? request : { ...request, bot: first.bot, user: first.user }
-    const { events, openTo } = kind.declared
-    const execution = cached?.execution ?? new Execution(this.#botName, now, past, events, openTo)
-    if (Diagnostics.current) Diagnostics.current.handler = execution
-    if (cached) return { ...cached, outcome: await execution.resume(now, past) }
-    const { handler, rule, place } = kind.route(first, now, this.#options)
-    return { execution, rule, place, outcome: await execution.run(() => handler(new Context(execution))) }
+    const now = request.step === undefined ? request : Object.assign({}, request, { bot: first.bot, user: first.user })
+    if (!cached) return this.#start(kind, now, past, past.length > 0)
+    if (Diagnostics.current) Diagnostics.current.handler = cached.execution
+    cached.outcome = await cached.execution.resume(now, past)
+    return cached
   }
 
-  #takeCached({ cache }: TurnRequest): Invocation | undefined {
-    if (!cache) return undefined
-    const cached = this.#cached.get(cache.key)
-    for (const key of [cache.key, ...cache.drop]) this.#cached.delete(key)
-    return cached?.execution.turnsSeen === cache.from ? cached : undefined
+  async #start(kind: Kind, now: TurnRequest, past: PastTurn[], isKnownToWait: boolean): Promise<Invocation> {
+    const { events, openTo } = kind.declared
+    const { handler, rule, place } = kind.route(past[0]?.request ?? now, now, this.#options)
+    const execution = new Execution(this.#botName, now, past, events, openTo)
+    execution.canWait = !now.query && now.given_up === undefined && (isKnownToWait || isAsyncFunction(handler))
+    const diagnostics = Diagnostics.current as Diagnostics
+    diagnostics.handler = execution
+    const outcome = await execution.run(() => handler(new Context(execution)))
+    if (execution.mustRestart) return diagnostics.repeat(() => this.#start(kind, now, past, true))
+    return { execution, rule, place, outcome }
   }
+}
+
+function conclude({ execution, outcome, rule, place }: Invocation, request: TurnRequest): TurnResult {
+  const result = request.query
+    ? resultOfQuery(execution, outcome)
+    : resultOfTurn(execution, checkReturnedValue(execution, outcome, place), rule)
+  execution.close()
+  return result
 }

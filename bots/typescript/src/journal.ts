@@ -1,18 +1,13 @@
-// Reading a journal, and the fingerprints with which a replay is checked against it.
-import { sha256 } from './bytes.js'
+// Reading a journal.
 import { isWithin } from './keys.js'
-import { AWAITS_GROUP, addressOf, isInternal, type JournalStep, type TurnRequest } from './protocol.js'
-import type { Step } from './step.js'
+import { AWAITS_GROUP, type JournalStep, type TurnRequest } from './protocol.js'
 
 export interface PastTurn extends Omit<JournalStep, 'request'> {
   request: TurnRequest
 }
 
-const DIFFERENCES = [
-  'it makes other calls, tells or outside calls',
-  'it sends other contents in a call or a tell',
-  'it makes another HTTP request under the same name'
-]
+/** A turn records this if another release has run the turns before it. The node says so only once. */
+export const MOVED_RECORD = 'signet:moved'
 
 export function readJournal(steps: JournalStep[] = []): PastTurn[] {
   return steps.map((step) => {
@@ -28,22 +23,21 @@ export function isContinuation(turn: PastTurn): boolean {
 }
 
 /**
- * The parts are in the order of DIFFERENCES. `shape` describes the wait, and is empty for a plain question to a person.
- * Once a setting was read, a request may contain a secret, and a hash of it would allow the secret to be guessed.
+ * The positions of the turns whose output a replay must repeat. Another release may word its messages differently, and
+ * so may a handler whose rows, person or mail were erased.
  */
-export function fingerprintOf(step: Step, shape: string, hasReadSettings: boolean): string {
-  const names = [...step.asked].filter((name) => !isInternal(name)).sort()
-  if (!shape && names.length === 0) return ''
-  const mail = step.changes.mail.filter(({ kind }) => kind === 'tell' || kind === 'call')
-  const parts: unknown[] = [
-    [shape, names, mail.map((each) => [each.kind, addressOf(each), each.type])],
-    mail.map((each) => each.text ?? each.base64)
-  ]
-  if (step.requests.length > 0 && !hasReadSettings) parts.push(step.requests)
-  return parts.map((part) => sha256(JSON.stringify(part)).slice(0, 12)).join(' ')
+export function findRepeatable(past: PastTurn[], now: TurnRequest): { from: number; before: number } {
+  const firstErased = past.findIndex(lacksErasedData)
+  return {
+    from: [...past.map((turn) => turn.request), now].map(wasMoved).lastIndexOf(true),
+    before: firstErased < 0 ? past.length : firstErased
+  }
 }
 
-export function findDifference(recorded: string, replayed: string): string | undefined {
-  const now = replayed.split(' ')
-  return DIFFERENCES[recorded.split(' ').findIndex((part, index) => part !== (now[index] ?? part))]
+function wasMoved({ moved, outside = [] }: TurnRequest): boolean {
+  return Boolean(moved) || outside.some(({ name }) => name === MOVED_RECORD)
+}
+
+function lacksErasedData({ lacks_rows, request: { mail } }: PastTurn): boolean {
+  return Boolean(lacks_rows) || (mail !== undefined && (!mail.type || (mail.personal === false && !mail.about)))
 }

@@ -41,7 +41,7 @@ export function sendMessage(execution: Execution, to: string | undefined, messag
   }
   const thread = message.thread ?? (to === person ? cause.message?.thread : undefined)
   const link = message.reply_to ?? (to === person ? originOf(execution) : undefined)
-  changes.sent.push({ ...message, to, thread, reply_to: link })
+  changes.addMessage({ ...message, to, thread, reply_to: link })
 }
 
 /** Answers the caller if there is one, and the person otherwise. */
@@ -58,7 +58,7 @@ export function isCalled(execution: Execution): boolean {
 export function answerCaller(execution: Execution, kind: 'answer' | 'refusal', content: Content, type = 'text'): void {
   if (execution.answeredIn) throw new BotError('a call has one answer; to write to the person, use c.send(c.user, …)')
   const { bot, actor, call, about, personal } = execution.cause.mail as Mail
-  execution.changes.mail.push({ kind, bot, actor, call, about, personal, type, ...content })
+  execution.changes.addMail({ kind, bot, actor, call, about, personal, type, ...content })
   execution.answeredIn = execution.step
 }
 

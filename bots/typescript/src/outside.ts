@@ -1,8 +1,9 @@
 // Effects, HTTP requests and queries: inputs from outside the turn, which are recorded for retries and replays.
 import { readContent, readRecorded, sha256, splitOnce, writeContent, writeRecorded, type Body } from './bytes.js'
-import { BotError, CallFailed } from './errors.js'
+import { BotError, CallFailed, FinalError } from './errors.js'
 import type { Effect, Execution } from './execution.js'
 import { encodeKey, type Key } from './keys.js'
+import { LIMITS, checkLimit } from './limits.js'
 import { checkOptions } from './options.js'
 import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
 import type { Step } from './step.js'
@@ -90,7 +91,7 @@ export function checkRecordedCalls(execution: Execution): void {
 /** Returns the recorded responses with their indexes, and the requests that have none. */
 function lookUp(execution: Execution, requests: readonly NamedRequest[]): [[number, HttpResponse][], WantedRequest[]] {
   if (requests.length > WAITS_MAX)
-    throw new BotError(`a group has ${requests.length} requests, and ${WAITS_MAX} are allowed`)
+    throw new FinalError(`a group has ${requests.length} requests, and ${WAITS_MAX} are allowed; split it`)
   const { step } = execution
   const responses: [number, HttpResponse][] = []
   const missing: WantedRequest[] = []
@@ -123,6 +124,7 @@ function checkAgainstSent(execution: Execution, request: Omit<WantedRequest, 'ke
 }
 
 function claimName({ step }: Execution, name: string): void {
+  checkLimit(LIMITS.outsideNameBytes, Buffer.byteLength(name))
   if (step.asked.has(name))
     throw new BotError('two outside calls of one name in one turn: the second would get the answer of the first')
   step.asked.add(name)

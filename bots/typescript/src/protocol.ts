@@ -142,6 +142,8 @@ export interface TurnRequest extends Cause {
   step?: number
   /** The step with this id is to stop. The request has no other fields, and gets no result. */
   stop?: boolean
+  /** With `step`: the turn that its outcome will cause. */
+  then?: TurnRequest
 }
 
 export interface Outgoing extends Content {
@@ -224,6 +226,7 @@ export interface TurnResult extends Demand {
   outside?: Recorded[]
   rule?: FailureRule
   needs_journal?: boolean
+  continued_ms?: number
   error?: string
   trace?: string
 }

@@ -1,7 +1,7 @@
 // Turns the outcome of an execution into the result that the node receives.
 import { splitOnce } from './bytes.js'
-import { BotError, describeError } from './errors.js'
-import type { Execution, Outcome } from './execution.js'
+import { BotError, FinalError, describeError } from './errors.js'
+import type { Execution, Failure, Outcome } from './execution.js'
 import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
 import { checkRecordedCalls } from './outside.js'
 import type { Demand, FailureRule, TurnResult } from './protocol.js'
@@ -13,7 +13,7 @@ export function resultOfTurn(execution: Execution, outcome: Outcome, rule: Failu
     return { ...outcome.demand, rule, outside: now.outside }
   if (replayed) return { ...describeDivergence(replayed.awaits, outcome), rule, outside: now.outside }
   const conclude = now.given_up === undefined ? concludeHandler : concludeDeadLetter
-  return { ...conclude(execution, outcome, rule), outside: unlessEmpty(execution.step.outside) }
+  return Object.assign(conclude(execution, outcome, rule), { outside: unlessEmpty(execution.step.outside) })
 }
 
 /** A caller would otherwise receive an empty reply in place of the value. */
@@ -38,36 +38,47 @@ export function resultOfQuery(execution: Execution, outcome: Outcome): TurnResul
 }
 
 function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
+  if (outcome.kind === 'demands' && outcome.origin)
+    return { ...outcome.demand, trace: describeError(outcome.origin).trace, rule: { ...rule, attempts: 1 } }
   if (outcome.kind === 'demands') return { ...outcome.demand, rule }
-  if (outcome.kind === 'failed') {
-    const attempts = outcome.isFinal ? 1 : rule.attempts
-    return { ...describeError(outcome.error), rule: { ...rule, attempts, outage: outcome.outage } }
-  }
+  if (outcome.kind === 'failed') return describeFailure(outcome, rule)
   try {
     checkRecordedCalls(execution)
     if (outcome.kind === 'refused') refuse(execution, outcome.sentence, outcome.cancelled)
-    else
-      execution.earlierStates.check(
-        execution.step.changes.state?.value,
-        execution.isResumable && outcome.kind === 'suspended'
-      )
+    else if (outcome.kind === 'ended' || !outcome.journal.continues)
+      execution.earlierStates.check(execution.step.changes.state?.value, outcome.kind === 'suspended')
     if (outcome.kind === 'ended') finish(execution)
-    return { ...changesOf(execution), journal: journalOf(execution, outcome) }
+    return Object.assign(changesOf(execution), { journal: journalOf(execution, outcome) })
   } catch (error) {
-    return { ...describeError(error), rule }
+    return describeFailure({ error }, rule)
   }
+}
+
+function describeFailure({ error, outage, isFinal }: Failure, rule: FailureRule): TurnResult {
+  const isLastAttempt = isFinal || error instanceof FinalError
+  return { ...describeError(error), rule: isLastAttempt ? { ...rule, attempts: 1 } : { ...rule, outage } }
 }
 
 /** Whatever the dead-letter handler does, a caller is told, and the actor then continues with its next mail. */
 function concludeDeadLetter(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   if (outcome.kind === 'demands') return { ...outcome.demand, rule }
-  if (outcome.kind === 'refused' && (execution.person || isCalled(execution))) refuse(execution, outcome.sentence)
-  else if (outcome.kind !== 'ended') execution.undo()
-  if (isCalled(execution) && !execution.answeredIn)
-    answerCaller(execution, 'refusal', { text: 'This could not be done.' })
+  try {
+    if (outcome.kind === 'refused' && (execution.person || isCalled(execution))) refuse(execution, outcome.sentence)
+    else if (outcome.kind !== 'ended') execution.undo()
+    refuseUnansweredCall(execution)
+  } catch (error) {
+    if (!(error instanceof FinalError)) throw error
+    execution.undo() // The refusal does not fit the limits of the turn.
+    refuseUnansweredCall(execution)
+  }
   execution.step.changes.state = undefined
   const { send, timers, mail } = changesOf(execution)
   return { send, timers, mail, rule: isCalled(execution) ? { ...rule, pause: false } : rule }
+}
+
+function refuseUnansweredCall(execution: Execution): void {
+  if (isCalled(execution) && !execution.answeredIn)
+    answerCaller(execution, 'refusal', { text: 'This could not be done.' })
 }
 
 function finish(execution: Execution): void {
@@ -102,6 +113,7 @@ function warnAboutTells({ now, step }: Execution): void {
 function changesOf({ step }: Execution): TurnResult {
   const { sent, timers, seals, mail, rows } = step.changes
   const state = step.stateAfter()
+  if (state !== step.stateBefore) step.changes.checkState(state)
   return {
     state: state === step.stateBefore ? undefined : JSON.parse(state),
     send: unlessEmpty(sent),
@@ -141,6 +153,6 @@ function describeDivergence(awaited: string, outcome: Outcome): TurnResult {
 }
 
 /** Returns a copy, because a handler that has caught its refusal may still be adding to the list. */
-function unlessEmpty<T>(list: T[]): T[] | undefined {
+function unlessEmpty<T>(list: readonly T[]): T[] | undefined {
   return list.length > 0 ? [...list] : undefined
 }

@@ -1,11 +1,18 @@
 // The process of a deployed bot: one request on each line of standard input, and one result on each line of standard output.
 import type { Program } from './bot.js'
 import { openCheckpointSocket } from './checkpoint-socket.js'
-import type { TurnRequest } from './protocol.js'
+import type { Mail, TurnRequest } from './protocol.js'
 import { openRowSocket } from './row-socket.js'
 import { witnessTurn } from './witness.js'
 
-export async function serve(program: Program): Promise<never> {
+interface ServedProgram extends Program {
+  findContinuation(step: TurnRequest): TurnRequest['cache']
+}
+
+/** Resolves when the line has left the process. */
+type WriteLine = (value: object) => Promise<void>
+
+export async function serve(program: ServedProgram): Promise<never> {
   const [option, value] = process.argv.slice(2)
   const writeLine = takeStandardOutput()
   if (option === '--describe') {
@@ -16,24 +23,46 @@ export async function serve(program: Program): Promise<never> {
     )
     process.exit(1)
   } else {
-    const isWitnessed = option === '--witness' && value !== '0'
     openRowSocket()
     openCheckpointSocket()
-    const steps = new Map<number, AbortController>()
-    await answerRequests(async (request) => {
-      if (request.stop) return steps.get(request.id)?.abort()
-      if (request.step !== undefined) steps.set(request.id, new AbortController())
-      const sendProgress = (progress: string): void => {
-        if (steps.has(request.id)) void writeLine({ id: request.id, progress })
-      }
-      const result = await (isWitnessed
-        ? witnessTurn(program, request)
-        : program.turn(request, steps.get(request.id)?.signal, sendProgress))
-      steps.delete(request.id)
-      await writeLine({ id: request.id, ...result })
-    })
+    const isWitnessed = option === '--witness' && value !== '0'
+    await answerRequests(makeResponder(program, writeLine, isWitnessed))
   }
   process.exit(0) // A connection pool or a timer of the bot must not keep the process alive.
+}
+
+function makeResponder(program: ServedProgram, writeLine: WriteLine, isWitnessed: boolean) {
+  const steps = new Map<number, AbortController>()
+
+  async function answerTurn(request: TurnRequest): Promise<void> {
+    const result = await (isWitnessed ? witnessTurn(program, request) : program.turn(request))
+    await writeLine({ id: request.id, ...result })
+  }
+
+  async function answerStep(request: TurnRequest): Promise<void> {
+    const { id, then, config } = request
+    const started = process.hrtime.bigint()
+    const stopper = new AbortController()
+    steps.set(id, stopper)
+    const result = await program.turn(request, stopper.signal, (progress) => {
+      if (steps.has(id)) void writeLine({ id, progress })
+    })
+    steps.delete(id)
+    const [outcome] = result.mail ?? []
+    const cache = then && outcome && !stopper.signal.aborted && program.findContinuation(request)
+    if (!cache) return writeLine({ id, ...result })
+    const continued_ms = Number((process.hrtime.bigint() - started) / 1_000_000n)
+    await writeLine({ id, continued_ms, ...result })
+    const { kind, type, text, base64 } = outcome
+    Object.assign(then.mail as Mail, { kind, type, text, base64 })
+    // The node may discard this turn, so it must ask with `begin` before it runs an effect.
+    await answerTurn(Object.assign(then, { now_ms: then.now_ms + continued_ms, config, cache, begun: false }))
+  }
+
+  return async (request: TurnRequest): Promise<void> => {
+    if (request.stop) steps.get(request.id)?.abort()
+    else await (request.step === undefined ? answerTurn(request) : answerStep(request))
+  }
 }
 
 /** Turns run concurrently. The node sends at most as many as the manifest's `parallel` allows. */
@@ -59,7 +88,7 @@ async function* readLines(): AsyncGenerator<string> {
 }
 
 /** Reserves standard output for the protocol. Whatever the bot prints goes to standard error, which is its log. */
-function takeStandardOutput(): (value: object) => Promise<void> {
+function takeStandardOutput(): WriteLine {
   const write = process.stdout.write.bind(process.stdout)
   process.stdout.write = process.stderr.write.bind(process.stderr)
   return (value) => new Promise((resolve) => write(JSON.stringify(value) + '\n', () => resolve()))

@@ -1,5 +1,5 @@
 // The function of a step (c.run): its options, and how it has ended.
-import { readContent, writeContent } from './bytes.js'
+import { sizeOfContent, writeContent } from './bytes.js'
 import { BotError, CallFailed, describeError } from './errors.js'
 import type { Execution } from './execution.js'
 import { checkOptions } from './options.js'
@@ -62,7 +62,7 @@ function encode(value: unknown): Content & { type: string } {
 }
 
 function answer(kind: 'answer' | 'refusal', content: Content & { type: string }): TurnResult {
-  const size = readContent(content).length
+  const size = sizeOfContent(content)
   if (size <= RESULT_BYTES_MAX) return { mail: [{ kind, actor: STEP_SENDER, ...content }] }
   const advice = 'store it elsewhere, and return a reference'
   throw new BotError(`its result has ${size} bytes, and ${RESULT_BYTES_MAX} are allowed; ${advice}`)

@@ -1,17 +1,8 @@
 import { seededRandom } from './bytes.js'
-import type { Mail, Outgoing, Recorded, Row, TimerChange, TurnRequest } from './protocol.js'
+import { Changes } from './changes.js'
+import type { Mail, Recorded, TurnRequest } from './protocol.js'
+import { TurnValues } from './turn-values.js'
 import { toStoredJson } from './values.js'
-
-/** What a handler has done in one turn. A refusal discards all of it. */
-export class Changes {
-  readonly sent: Outgoing[] = []
-  readonly timers: TimerChange[] = []
-  readonly seals = new Set<number>()
-  readonly mail: Mail[] = []
-  readonly rows = new Map<string, Row>()
-  /** Set once the handler has read or written the state. */
-  state?: { value: unknown }
-}
 
 /** One turn of an invocation: either the current turn, or a recorded one that is being replayed. */
 export class Step {
@@ -27,6 +18,7 @@ export class Step {
   /** The size of `outside`. It is computed for the first new effect. */
   recordedBytes?: number
   readonly random: () => number
+  #values?: TurnValues
 
   /** `stateBefore` is JSON. */
   constructor(
@@ -37,6 +29,10 @@ export class Step {
     this.random = seededRandom(request.seed)
   }
 
+  get values(): TurnValues {
+    return (this.#values ??= new TurnValues(this.request))
+  }
+
   get state(): unknown {
     this.changes.state ??= { value: JSON.parse(this.stateBefore) }
     return this.changes.state.value
@@ -45,6 +41,17 @@ export class Step {
   /** Returns JSON. */
   stateAfter(): string {
     return this.changes.state ? toStoredJson(this.changes.state.value, 'the state') : this.stateBefore
+  }
+
+  /** The handler has not run in this turn yet. */
+  setCancels(cancels: Mail[]): void {
+    this.cancels = cancels
+    if (cancels.length > 0) this.undo()
+  }
+
+  /** Discards the changes. */
+  undo(): void {
+    this.changes = new Changes(this.cancels)
   }
 
   findRecorded(name: string): Recorded | undefined {

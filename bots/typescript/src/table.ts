@@ -67,7 +67,7 @@ export class Table<Value> {
   }
 
   #change(row: Row): void {
-    this.#execution.changes.rows.set(row.key, row)
+    this.#execution.changes.setRow(row)
   }
 
   /** Stored data: programs of 0.3.0 found the row of a number also by the text of its twenty digits. */

@@ -1,5 +1,6 @@
 // Sends a tell to any number of actors, with one page of them in each turn.
 import { readContent } from './bytes.js'
+import { checkMail } from './changes.js'
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
 import type { Key } from './keys.js'
@@ -26,10 +27,11 @@ export async function tellMany(execution: Execution, kind: string, keys: Keys, c
   const pages = keys instanceof Table ? pagesOfTable(keys, size, address) : pagesOf([...keys].map(address), size)
   const endTurn = () => execution.wait({ mode: 'one', members: [new Member(0)] })
   const { mail, rows } = execution.changes
-  execution.isResumable = true
+  checkMail({ kind: 'tell', actor: '', ...content })
+  execution.settings.startRecording()
   if (mail.length > 0 || rows.size > 0 || execution.step.hasReadRows) await endTurn() // A page may not fit this turn.
   for await (const page of pages) {
-    for (const each of page) execution.changes.mail.push({ kind: 'tell', ...each, ...content })
+    for (const each of page) execution.changes.addMail({ kind: 'tell', ...each, ...content })
     await endTurn()
   }
 }

@@ -1,4 +1,4 @@
-import { BotError } from './errors.js'
+import { BotError, FinalError } from './errors.js'
 import type { Execution } from './execution.js'
 import type { Plan } from './group.js'
 import type { Member } from './member.js'
@@ -24,7 +24,7 @@ export class Wait<T> implements PromiseLike<T> {
     onFulfilled?: ((value: T) => Fulfilled | PromiseLike<Fulfilled>) | null,
     onRejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null
   ): Promise<Fulfilled | Rejected> {
-    return this.#execution.wait(Wait.#claim(this)).then(this.#convert).then(onFulfilled, onRejected)
+    return this.#execution.wait(Wait.#claim(this)).then(this.#convert, throwAtAwait).then(onFulfilled, onRejected)
   }
 
   catch<Rejected>(onRejected: (reason: unknown) => Rejected | PromiseLike<Rejected>): Promise<T | Rejected> {
@@ -34,7 +34,8 @@ export class Wait<T> implements PromiseLike<T> {
   /** @internal */
   static group<T>(execution: Execution, mode: 'all' | 'first', waits: unknown[]): Wait<T> {
     const limit = mode === 'all' ? MEMBERS_MAX : WAITS_MAX
-    if (waits.length > limit) throw new BotError(`a group has ${waits.length} waits, and ${limit} are allowed`)
+    if (waits.length > limit)
+      throw new FinalError(`a group has ${waits.length} waits, and ${limit} are allowed; split it`)
     if (mode === 'first' && waits.length === 0) throw new BotError('c.first needs at least one wait')
     const members = waits.flatMap((wait) => {
       const plan = Wait.#claim(wait)
@@ -59,6 +60,12 @@ export class Wait<T> implements PromiseLike<T> {
     wait.#execution.unawaited.delete(wait)
     return wait.#plan
   }
+}
+
+/** A wait starts in a task of its own, so the trace of a limit that it exceeds would lack the handler's line. */
+function throwAtAwait(error: unknown): never {
+  if (error instanceof FinalError) Error.captureStackTrace(error, throwAtAwait)
+  throw error
 }
 
 /** The wait for a call, a step or a signal. Once its group has ended in any way, it tells what became of it. */

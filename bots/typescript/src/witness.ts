@@ -1,8 +1,11 @@
-// Reports a replayed handler that reads a clock or a source of randomness other than its context.
+// Reports a replayed handler that reads a clock or a source of randomness that does not come from its turn.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import type { Program } from './bot.js'
+import './determinism.js'
+import type { DeterministicHandler } from './determinism.js'
+import { Diagnostics } from './diagnostics.js'
 import type { TurnRequest, TurnResult } from './protocol.js'
 
 const CLOCK = 'it asks the system clock: use c.now'
@@ -17,19 +20,26 @@ const WATCHED: [owner: object, names: string[], advice: string][] = [
   [crypto.webcrypto, ['getRandomValues', 'randomUUID'], RANDOMNESS]
 ]
 
-const findings = new AsyncLocalStorage<string[]>()
+interface Finding {
+  text: string
+  /** Absent if no handler gets that value from its turn. */
+  suppliedTo?: DeterministicHandler
+}
+
+const findings = new AsyncLocalStorage<Finding[]>()
 let witnesses = 0
 let restorers: (() => void)[] = []
 
 export async function witnessTurn(program: Program, request: TurnRequest): Promise<TurnResult> {
-  const found: string[] = []
+  const found: Finding[] = []
   if (witnesses++ === 0) {
     restorers = WATCHED.flatMap(([owner, names, advice]) => names.map((name) => watch(owner, name, advice)))
     syncBuiltinESMExports()
   }
   try {
     const result = await findings.run(found, () => program.turn(request))
-    return found.length > 0 ? { error: 'it is not deterministic', trace: found[0] } : result
+    const first = found.find(({ suppliedTo }) => !suppliedTo?.canWait)
+    return first ? { error: 'it is not deterministic', trace: first.text } : result
   } finally {
     if (--witnesses === 0) {
       for (const restore of restorers) restore()
@@ -43,20 +53,23 @@ function watch(owner: object, name: string, advice: string): () => void {
   const original: (...values: unknown[]) => unknown = Reflect.get(owner, name)
   const watched = new Proxy(original, {
     apply(target, self, values) {
-      report(advice)
+      report(advice, owner !== performance)
       return Reflect.apply(target, self, values)
     },
     construct(target, values, subclass) {
-      if (values.length === 0) report(advice)
+      if (values.length === 0) report(advice, owner !== performance)
       return Reflect.construct(target, values, subclass)
     }
   })
-  Reflect.set(owner, name, watched)
-  return () => void Reflect.set(owner, name, original)
+  // In Node.js 18, `performance.now` cannot be assigned.
+  const set = (value: unknown) => void Object.defineProperty(owner, name, { value, writable: true, configurable: true })
+  set(watched)
+  return () => set(original)
 }
 
-function report(advice: string): void {
+function report(advice: string, isSupplied: boolean): void {
   const [, , , caller = ''] = String(new Error().stack).split('\n    at ')
   const isRuntime = /(^|\()node:/.test(caller)
-  if (!isRuntime) findings.getStore()?.push(`${advice}; who asks: ${caller}`)
+  const suppliedTo = isSupplied ? Diagnostics.current?.handler : undefined
+  if (!isRuntime) findings.getStore()?.push({ text: `${advice}; who asks: ${caller}`, suppliedTo })
 }

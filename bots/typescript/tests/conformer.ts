@@ -10,8 +10,8 @@ export function makeConformer(release: string): Bot<Notes> {
     attempts: 2,
     retryFor: 3_600_000
   })
-  const run = (c: Context<Notes>) => runScript(c, release, c.text)
-  const runTyped = (c: Context<Notes>) => runScript(c, release, c.object<Notes>().text)
+  const run = async (c: Context<Notes>) => runScript(c, release, c.text)
+  const runTyped = async (c: Context<Notes>) => runScript(c, release, c.object<Notes>().text)
   const box = bot.actorKind<Notes>('box', { openTo: [isPartner ? 'conformer' : 'partner'], openToClients: ['text'] })
   box.on('text', run).on('timer:', run).on('Notes', runTyped)
   bot.on('text', run)

@@ -1,4 +1,5 @@
 // The steps of the conformance suite's scripts, which tests/system/bots/conformance/conformer.py describes.
+import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { BotError, CallFailed, type Call, type Context, type Key, type NamedRequest, type Wait } from 'signet-bot'
 import { encodeKey } from '../src/keys.js'
@@ -26,6 +27,8 @@ interface Options {
 
 /** A verb is given the values of its step, or `last` if there are none. What it returns becomes `last`. */
 type Verbs = Record<string, (...values: never[]) => unknown>
+
+let unstableValues = 0
 
 export async function runScript(c: Context<Notes>, release: string, text: string): Promise<void> {
   const script = { c, release, last: '' }
@@ -149,6 +152,12 @@ function inputVerbs(script: Script): Verbs {
     due: () => c.timer?.due_ms,
     link: () => c.message?.link,
     draw: () => c.random() * 2 ** 53,
+    uuid: () => randomUUID(),
+    random: () => Math.random(),
+    clock: () => Date.now(),
+    entropy: () => randomBytes(16).toString('hex'),
+    unstable: () => `${process.pid} ${unstableValues++}`,
+    echo: () => script.last,
     fill: (size: number) => 'x'.repeat(size),
     effect: (name: string) => c.effect(name, () => `made by ${release}${script.last}`),
     failing_effect: (name: string) => c.effect(name, () => fail('away')),
