@@ -102,6 +102,7 @@ signet_compile_together(bots earlier_release executor_session fair_queue fairnes
 signet_compile_together(testing actors capture explore replay seals waiting)
 signet_compile_together(testing saga mistakes workflows world)
 signet_compile_together(sdk bot dialogue schedule state turn_json witness)
+signet_compile_together(sdk cached_handlers determinism limits)
 signet_compile_together(cli bench_counts doctor home output)
 signet_compile_together(cli reading error_causes setup transport)
 signet_compile_together(bots checkpoints steps)

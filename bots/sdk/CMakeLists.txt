@@ -18,7 +18,7 @@ set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w)  # not our
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp waits.cpp wait_group.cpp requests.cpp query.cpp
   effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp recorded_settings.cpp equal_values.cpp
-  clients.cpp diagnostics.cpp ${schemas})
+  clients.cpp diagnostics.cpp kept_handler.cpp callers.cpp turn_limits.cpp turn_values.cpp ${schemas})
 target_include_directories(signet_bot PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/schema/bots/sdk>)
 target_link_libraries(signet_bot PUBLIC signet_bot_turn
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
@@ -30,7 +30,8 @@ add_library(Signet::bot ALIAS signet_bot)
 # signet_bot_witness: stands in front of clocks and random sources. For programs and tests of bots, not for a node.
 add_library(signet_bot_witness STATIC witness.cpp witness_renamed.cpp)
 target_link_libraries(signet_bot_witness PUBLIC signet_bot PRIVATE $<BUILD_INTERFACE:signet_flags>)
-foreach(source rand random _ZNSt13random_device9_M_getvalEv)  # see witness_renamed.cpp
+foreach(source rand random srand srandom __cxa_guard_acquire __cxa_guard_release __cxa_guard_abort _ZNSt13random_device9_M_getvalEv
+    _ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE)  # see witness_renamed.cpp
   target_link_options(signet_bot_witness INTERFACE LINKER:--wrap=${source})
 endforeach()
 add_library(Signet::bot_witness ALIAS signet_bot_witness)

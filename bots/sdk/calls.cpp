@@ -1,6 +1,7 @@
 // Verbs between actors: tell, call, and the answer.
 #include "actor_rules.hpp"
 #include "context_parts.hpp"
+#include "turn_limits.hpp"
 
 namespace signet::bots {
 namespace {
@@ -48,7 +49,7 @@ void context::parts::post(std::vector<actor_mail> mail) {
   std::ranges::move(mail, std::back_inserter(result.mail));
   if (const auto excess = find_excess_of_actors(result)) {
     result.mail.resize(before);
-    throw error{*excess};
+    throw_excess(*excess);
   }
 }
 
@@ -99,7 +100,7 @@ bool context::parts::answer(mail_kind kind, const parcel& what) {
   else if (what.body.size() <= mail_bytes_max)
     result.mail.push_back(std::move(mail));
   else
-    throw error{"more than " + std::to_string(mail_bytes_max) + " bytes in the reply to a query"};
+    throw_excess("more than " + std::to_string(mail_bytes_max) + " bytes in the reply to a query");
   course.answered = true;
   return true;
 }
@@ -145,7 +146,10 @@ void context::prepare_call(std::string_view kind, const typed_key& key, const pa
         "one call at a time: co_await each at once. More needs a journal, and this invocation began without one"};
   auto call = mail_to(parts_, kind, key, what);
   call.kind = mail_kind::call;
-  waits.push_back({wait_state::kind::call, std::max(within, milliseconds{1}), std::move(call)});
+  turn_result alone; // a large group sends it in a later turn, where the handler could not catch the error
+  alone.mail.push_back(std::move(call));
+  need_within_limits(alone);
+  waits.push_back({wait_state::kind::call, std::max(within, milliseconds{1}), std::move(alone.mail.front())});
 }
 
 } // namespace signet::bots

@@ -1,6 +1,7 @@
 // What a handler exchanges with HTTP clients: headers and callbacks.
 #include "context_parts.hpp"
 #include "invocation_rules.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 
@@ -28,6 +29,10 @@ std::string context::callback(std::string_view type, milliseconds expires_in) {
   const auto payload = std::to_string(turn.number) + " " + std::string{type};
   timers.push_back(
       {std::string{callback_timer} + short_sha256(token), parts_.time_after(expires_in), to_bytes(as_bytes(payload))});
+  if (const auto excess = find_excess(parts_.result)) {
+    timers.pop_back();
+    throw_excess(*excess);
+  }
   const auto base = config("callback_url");
   return base.substr(0, base.find_last_not_of('/') + 1) + "/" + token;
 }

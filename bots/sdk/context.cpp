@@ -2,6 +2,7 @@
 #include "json_fields.hpp"
 #include "schedule.hpp"
 #include "signet/witness.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 
@@ -14,7 +15,7 @@ void add(turn_result& result, std::vector<Item>& to, Item item) {
   to.push_back(std::move(item));
   if (const auto excess = find_excess(result)) {
     to.pop_back();
-    throw error{*excess};
+    throw_excess(*excess);
   }
 }
 
@@ -186,12 +187,15 @@ void context::parts::note_outside_call(std::string_view name) {
 
 std::string context::config(std::string_view name, std::optional<std::string_view> usual) const {
   auto& course = parts_.course;
-  if (!is_in_step())
+  std::optional<std::string> found;
+  if (is_in_step() || parts_.running_effect) {
+    found = find_setting(is_in_step() ? request_of_step() : course.now, name);
+  } else {
     course.has_read_settings = true;
-  const bool is_in_handler = !is_in_step() && !parts_.running_effect;
-  auto found = is_in_handler ? course.settings.read(course, name) : std::nullopt;
-  if (!is_in_handler || (!found && !usual))
-    found = find_setting(course.now, name);
+    found = course.settings.read(course, name);
+    if (!found && !usual)
+      found = course.settings.read_current(course.now, name);
+  }
   if (found)
     return *found;
   if (!usual)

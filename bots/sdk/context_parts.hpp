@@ -6,6 +6,7 @@
 #include "signet/bot.hpp"
 #include "wait_state.hpp"
 
+#include <cstdlib>
 #include <deque>
 #include <exception>
 #include <list>
@@ -59,11 +60,14 @@ struct context::parts {
   const outside_world& outside;         ///< may be empty
   turn_result result;
   randomness random;
+  std::unique_ptr<randomness> device_random;  ///< null: not used
+  std::size_t uuids_made = 0;
   std::string sentence;                 ///< of the refusal, if there is one
   bool refused = false;
   bool was_cancelled = false;           ///< the refusal is a cancellation that the handler has not caught
   std::exception_ptr outside_failed;    ///< whatever the handler does about it, the run has failed
   std::optional<std::string> final_error;  ///< the same, and the turn gets no further attempt
+  std::string final_trace;              ///< of that error, or of the read with which the turn ends
   std::optional<std::string_view> running_effect;  ///< its name
   std::vector<std::string> outside_asked;
   std::string requests_asked;           ///< method, URL and body of each c.http
@@ -76,6 +80,7 @@ struct context::parts {
   bool forgot = false;                  ///< what the request brought counts no more
   std::list<any_object> forgotten;      ///< the handler may hold builders of these
   std::map<std::string, seen_row> rows;
+  std::size_t rows_changed = 0;
   bool is_blocked = false;              ///< the turn ends in a wait for calls or sleeps
   std::string group_shape;              ///< the kinds of that wait and its members; empty: it is a lone call
   journal_update suspension;            ///< the deadline and the group fields of the wait in which the turn ends
@@ -112,6 +117,8 @@ struct context::parts {
   void need_awaited() const;
   /// Starts one of course::waits. False: the handler suspends; true: the wait has ended.
   bool await(std::size_t wait);
+  /// The same for a wait of any kind that has started.
+  bool await(std::unique_ptr<running_wait> started);
   /// False: the turn ends here. True: it has before, and this object is now the turn that resumed the handler.
   bool suspend(std::string_view awaited);
 
@@ -126,18 +133,27 @@ struct past_turn {
   std::string awaited;     ///< the type of the message that the handler came to wait for
   std::string fingerprint{};  ///< only in a journal
   bool lacks_rows = false;
-  bool was_live = false;  ///< this very handler has run it, so it needs no check
+  std::unique_ptr<turn_request> live{};  ///< in place of `request` if this very handler has run it
+  bool is_checked = false;
+};
+
+/// The state of rand() and random(), of the size that the C library uses.
+struct library_generator {
+  random_data data{};
+  alignas(std::int32_t) std::array<char, 128> state{};
 };
 
 /// The dialogue in the state that has waited for what has happened now; else nothing.
 std::vector<past_turn> find_past(const turn_request& now);
 std::vector<past_turn> read_journal(const turn_request& now);
-/// Of the calls, tells, effects and requests of this turn. Empty: the handler has only spoken to people.
+/// Of what this turn has asked for and sent. Empty: the handler has only spoken to people.
 std::string fingerprint_of(const context::parts& turn);
 /// Throws error if the turn asks for something else than it did then.
 void check_fingerprint(const context::parts& turn, const past_turn& then);
 /// What the node is to do with the journal, when the handler has ended or waits.
 std::optional<journal_update> journal_update_of(const context::parts& turn);
+/// Adds to `outside` what a replay must know of a turn that suspends: new settings, and that it was moved.
+void record_notes(context::parts& turn);
 
 /// The course of a turn: what the handler of a dialogue does again, then what has happened now.
 struct course {
@@ -145,16 +161,19 @@ struct course {
 
   bool is_now() const { return at == past.size(); }
   const turn_request& request(std::size_t of) const {
-    return of >= first_live ? live[of - first_live] : of == past.size() ? now : past[of].request;
+    if (of == past.size())
+      return live ? *live : now;
+    return past[of].live ? *past[of].live : past[of].request;
   }
 
   /// Whether a step is the answer to a call, a deadline or a cancellation. Only these and messages resume a handler.
   bool ends_call(std::size_t of) const { return of > 0 && !std::holds_alternative<message_arrived>(request(of).cause); }
+  /// Updates `moved_at` for the steps from this one on.
+  void find_moves(std::size_t from);
 
   const turn_request& now;
   std::deque<past_turn> past;
-  std::deque<turn_request> live;    ///< of a cached handler: the requests from `first_live` on, because `now` is overwritten
-  std::size_t first_live = SIZE_MAX;
+  std::unique_ptr<turn_request> live;  ///< of a cached handler: a copy of `now`, which the next request overwrites
   row_source more_rows;             ///< for `now`; may be empty
   checkpoint_sink checkpoint;       ///< may be empty
   bool uses_journal = false;        ///< false: the past is kept in the state; see find_past
@@ -162,12 +181,16 @@ struct course {
   recorded_settings settings;
   bool has_read_settings = false, has_lacked_rows = false;  ///< then the same code may ask for other values than before
   std::size_t at = 0;               ///< of [0, past.size()]
+  std::size_t moved_at = 0;         ///< the steps before it were recorded by another release
   std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
   std::vector<wait_state> waits;    ///< all that the handler has created
   failed_waits failures;
-  std::unique_ptr<running_wait> waiting;  ///< at which it has suspended; null: none, or a question
+  std::unique_ptr<running_wait> waiting;  ///< at which it has suspended; null: none
   bool is_resumable = false;        ///< see journal_update
+  bool records_settings = false;    ///< from its first step, signal or large fan-out on, which also need `is_resumable`
+  bool has_blocked = false;         ///< it has waited for something other than a person, which pins it to its release
+  std::unique_ptr<library_generator> library_random;  ///< null: not used
   std::optional<dialogue>* keeps_dialogue_in = nullptr;  ///< null: it is destroyed when it suspends
 
   bool answered = false;            ///< who has called
@@ -204,8 +227,10 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
 bool is_in_step();
 /// Fails that step finally.
 void need_no_step();
-turn_result run_step(const context::parts& turn, const step_function& step, const outside_world& outside,
-                     const progress_sink& progress, const std::stop_token& stop);
+/// The request of the step that this thread runs.
+const turn_request& request_of_step();
+turn_result run_step(const context::parts& turn, const turn_request& request, const step_function& step,
+                     const outside_world& outside, const progress_sink& progress, const std::stop_token& stop);
 std::unique_ptr<running_wait> start_group(context::parts& turn, wait_state& whole);
 std::unique_ptr<running_wait> start_tells(context::parts& turn, wait_state& whole);
 

@@ -24,8 +24,8 @@ void begin_next_turn(context::parts& turn) {
   auto rows = turn.changed_rows();
   if (!turn.suspension.continues)  // otherwise no code of the handler has run
     course.done.push_back({std::move(turn), std::move(state), std::move(rows)});
-  if (course.uses_journal)  // thousands of turns must not each hold a copy
-    (course.at >= course.first_live ? course.live[course.at - course.first_live] : course.past[course.at].request).state = {};
+  if (auto& ended = course.past[course.at]; course.uses_journal)  // thousands of turns must not each hold a copy
+    (ended.live ? *ended.live : ended.request).state = {};
   if (!course.ends_call(++course.at))
     course.caused_at = course.at;
   static_assert(std::is_nothrow_move_constructible_v<context::parts>);
@@ -46,6 +46,7 @@ course::course(const turn_request& request)
     uses_journal{past.size() == request.journal.size()}, at{request.given_up ? past.size() : 0} {
   for (caused_at = at; ends_call(caused_at);)
     --caused_at;
+  find_moves(0);
 }
 
 void context::parts::need_suspension() const {
@@ -66,8 +67,9 @@ bool context::parts::suspend(std::string_view awaited) {
     throw error{"it asks for " + std::string{awaited}};
   if (course.uses_journal) {
     course.has_lacked_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
-    if (!course.past[course.at].was_live)
+    if (!course.past[course.at].is_checked)
       check_fingerprint(*this, course.past[course.at]);
+    course.past[course.at].is_checked = true;
     if (course.now.step && course.at + 1 == course.past.size()) {  // the step belongs to this wait
       course.awaited = awaited;
       return false;
@@ -84,7 +86,7 @@ bool context::parts::suspend(std::string_view awaited) {
 
 bool course::wrote_too_late() const {
   constexpr std::size_t checked_each_turn_max = 64;  // with more, only the last turn checks, which keeps the cost linear
-  if (is_resumable && !awaited.empty() && done.size() > checked_each_turn_max)
+  if (uses_journal && !awaited.empty() && done.size() > checked_each_turn_max)
     return false;
   return std::any_of(done.begin(), done.end(), [](const auto& turn) {
     return (turn.parts.state && to_canonical(*turn.parts.state) != turn.state) || turn.parts.changed_rows() != turn.rows;

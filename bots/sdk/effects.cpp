@@ -1,8 +1,10 @@
 // Runs an effect and records its result.
+#include "callers.hpp"
 #include "context_parts.hpp"
 #include "equal_values.hpp"
 #include "json_fields.hpp"
 #include "signet/witness.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -120,9 +122,11 @@ std::string context::outside(std::string_view name, const effect_function& call)
   calls.push_back({std::string{name}, answer});
   if (const auto excess = find_excess(parts_.result)) {
     calls.pop_back();
-    fail_finally(parts_, name, *excess);
+    parts_.final_trace = trace_of_call(__builtin_return_address(0));
+    fail_finally(parts_, name, with_remedy(*excess));
   }
   if (parts_.request.checkpoints) {
+    const unwitnessed allowed;
     parts_.result.begin = true; // the turn must not continue, even if the handler catches an error from here
     if (!parts_.course.checkpoint || !parts_.course.checkpoint(calls.back()))
       throw input_lacking{};

@@ -2,6 +2,7 @@
 
 #include "invocation_rules.hpp"
 #include "step_rules.hpp"
+#include "turn_limits.hpp"
 
 #include <charconv>
 
@@ -26,7 +27,7 @@ group_members::group_members(const context::parts& turn, std::vector<wait_state*
     if (member.what == member_kind::call) {
       const auto place = is_large() ? calls_by_callee[awaiting(member.call)]++ : index;
       if (place == calls_to_one_actor_max)
-        throw error{"a group has more than " + std::to_string(calls_to_one_actor_max) + " calls to one actor"};
+        throw_excess("a group has more than " + std::to_string(calls_to_one_actor_max) + " calls to one actor");
       member.call.call = turn.request.number + place * call_member_step + (is_race ? call_is_optional : 0);
       member.call.deadline = member.ends;
       calls_.emplace(std::pair{awaiting(member.call), member.call.call}, index);
@@ -37,6 +38,7 @@ group_members::group_members(const context::parts& turn, std::vector<wait_state*
       step.key = repetition_key(turn.request, std::string{step_sender} + std::to_string(steps_by_name[step.name]++) +
                                                   "/" + step.name);
       unstarted_steps_.push_back(index);
+      ++steps_;
     } else if (member.what == member_kind::signal) {
       signals_[member.call.type].push_back(index);
     }

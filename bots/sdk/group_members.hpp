@@ -17,6 +17,7 @@ public:
   /// Its calls are sent and cancelled over several turns.
   bool is_large() const { return members_.size() > turn_waits_max; }
   std::size_t unfinished() const { return by_deadline_.size(); }
+  std::size_t count_steps() const { return steps_; }
   wall_ms next_deadline() const;
   /// What a fingerprint covers of them.
   std::string shape() const;
@@ -44,7 +45,7 @@ private:
   std::map<std::string, std::deque<std::size_t>> signals_;             // the unfinished ones, by type
   std::set<std::size_t> unsent_, open_calls_;
   std::deque<std::size_t> unstarted_steps_;
-  std::size_t running_steps_ = 0;
+  std::size_t steps_ = 0, running_steps_ = 0;
 };
 
 } // namespace signet::bots

@@ -1,6 +1,7 @@
 // Requests that the node makes for a handler: HTTP, alone or in parallel, and queries of other actors.
 #include "context_parts.hpp"
 #include "json_fields.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 
@@ -42,7 +43,7 @@ http_wanted wanted_of(const context::parts& turn, std::string_view name, const h
 void note_requests(context::parts& turn, std::string_view function, const named_requests& requests) {
   need_no_step();
   if (requests.size() > turn_waits_max)
-    throw error{"more than " + std::to_string(turn_waits_max) + " requests in " + std::string{function}};
+    throw_excess("more than " + std::to_string(turn_waits_max) + " requests in " + std::string{function});
   for (const auto& [name, request] : requests) {
     turn.note_outside_call(name);
     note_request(turn, name, request);

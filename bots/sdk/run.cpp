@@ -5,6 +5,8 @@
 #include "invocation_rules.hpp"
 #include "objects.hpp"
 #include "signet/dialogue.capnp.h"
+#include "turn_limits.hpp"
+#include "turn_values.hpp"
 
 #include <algorithm>
 #include <cstdio>
@@ -28,6 +30,8 @@ thread_local bool is_outermost_dialogue = false;
 
 void call(const program::handler& hook, context& c) {
   is_outermost_dialogue = handler_access::returns_dialogue(hook);
+  if (is_outermost_dialogue)
+    handler_scope::note_that_it_can_wait();
   if (hook)
     hook(c);
 }
@@ -129,13 +133,22 @@ turn_result failure(context::parts& parts, std::string error) {
 turn_result failure_by(context::parts& parts, const std::exception_ptr& failed) {
   auto result = failure(parts, describe_failure(failed));
   result.trace = trace_of_failure(parts.course.now, failed);
+  try {
+    std::rethrow_exception(failed);
+  } catch (const limit_exceeded& why) {
+    result.trace += why.trace();
+    result.rule = {.attempts = 1};
+  } catch (...) {
+    return result;
+  }
   return result;
 }
 
-turn_result final_failure(context::parts& parts) {
-  parts.course.attempts = 1;
-  parts.result.rule.outage.clear();
-  return failure(parts, *parts.final_error);
+turn_result final_failure(context::parts& parts, std::string error) {
+  auto result = failure(parts, std::move(error));
+  result.rule = {.attempts = 1};
+  result.trace = parts.final_trace;
+  return result;
 }
 
 turn_result ask_node(context::parts& parts) {
@@ -146,7 +159,14 @@ turn_result ask_node(context::parts& parts) {
   result.more_http = std::move(parts.result.more_http);
   result.http_first = parts.result.http_first;
   result.begin = parts.result.begin;
-  result.error = find_excess(result);
+  if (result.read) { // for the case that the node finds too many bytes in those rows
+    result.rule = {.attempts = 1};
+    result.trace = parts.final_trace;
+  }
+  if (const auto excess = find_excess(result)) {
+    result.error = with_remedy(*excess);
+    result.rule = {.attempts = 1};
+  }
   return result;
 }
 
@@ -254,6 +274,7 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
 
 void context::start(dialogue returned) {
   const bool is_outermost = std::exchange(is_outermost_dialogue, false);
+  parts_.course.is_resumable = parts_.course.is_resumable || is_outermost; // only that one can be cached
   returned.run();
   if (auto* kept = parts_.course.keeps_dialogue_in; kept != nullptr && is_outermost && !returned.handle_.done())
     kept->emplace(std::move(returned));
@@ -261,6 +282,7 @@ void context::start(dialogue returned) {
 
 std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue* suspended) {
   const print_scope prints{parts};
+  const handler_scope handling{parts};
   report_unhandled(parts);
   has_discarded_dialogue = false;
   try {
@@ -284,6 +306,14 @@ std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue
     return std::current_exception();
   }
   return nullptr;
+}
+
+void dialogue::run() const {
+  handler_scope::note_that_it_can_wait();
+  handle_.promise().has_started = true;
+  handle_.resume();
+  if (handle_.promise().failed)
+    std::rethrow_exception(handle_.promise().failed);
 }
 
 void dialogue::note_discarded() noexcept { has_discarded_dialogue = true; }
@@ -342,7 +372,7 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
     return ask_node(parts);
   try {
     if (parts.final_error)
-      return request.given_up ? keep_dead_letter_effects(parts, true) : final_failure(parts);
+      return request.given_up ? keep_dead_letter_effects(parts, true) : final_failure(parts, *parts.final_error);
     if (request.given_up) {
       if (parts.refused)
         keep_refusal_only(parts, c);
@@ -358,15 +388,14 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
     else
       keep_all(parts);
     parts.result.journal = journal_update_of(parts);
-    if (const auto& update = parts.result.journal; update && update->resumable && !update->continues)
-      parts.course.settings.record_new(parts.result.outside);
+    record_notes(parts);
   } catch (...) {
-    return failure(parts, describe_failure(std::current_exception()));
+    return failure_by(parts, std::current_exception());
   }
   if (!course.uses_journal && course.ends_call(course.at))
     parts.result.timers.insert(parts.result.timers.begin(), {std::string{call_timer}, std::nullopt, {}});
   if (const auto excess = find_excess(parts.result))
-    return failure(parts, *excess);
+    return final_failure(parts, with_remedy(*excess));
   return std::move(parts.result);
 }
 

@@ -51,12 +51,13 @@ bool holds_dialogue(const state_value& state) {
   }
 }
 
-void write(PastTurn::Builder into, past_turn turn) {
-  turn.request.id = 0;
-  turn.request.contract = 1;
-  turn.request.begun = turn.request.moved = false;
-  turn.request.config.clear();  // it holds secrets
-  into.setRequest(to_line(turn.request));
+void write(PastTurn::Builder into, const past_turn& turn) {
+  auto request = turn.request;
+  request.id = 0;
+  request.contract = 1;
+  request.begun = request.moved = false;
+  request.config.clear();  // it holds secrets
+  into.setRequest(to_line(request));
   into.setSawState(turn.saw_state);
   into.setAwaited(turn.awaited);
 }

@@ -4,6 +4,8 @@
 #include "signet/witness.hpp"
 #include "step_rules.hpp"
 
+#include <cassert>
+
 namespace signet::bots {
 namespace {
 
@@ -13,6 +15,7 @@ constexpr const char* context_in_step_error =
 enum class step_state : std::uint8_t { none, running, has_used_context };
 thread_local step_state step_of_thread = step_state::none;
 thread_local const progress_sink* progress_of_thread = nullptr; ///< valid while a step runs
+thread_local const turn_request* request_of_thread = nullptr;   ///< the same
 
 actor_mail call_step(const step_function& step, const outside_world& outside, const std::stop_token& stop) {
   actor_mail out{.kind = mail_kind::answer, .actor = std::string{step_sender}, .type = "text"};
@@ -30,6 +33,11 @@ actor_mail call_step(const step_function& step, const outside_world& outside, co
 
 bool is_in_step() { return step_of_thread != step_state::none; }
 
+const turn_request& request_of_step() {
+  assert(is_in_step());
+  return *request_of_thread;
+}
+
 void need_no_step() {
   if (!is_in_step())
     return;
@@ -37,19 +45,20 @@ void need_no_step() {
   throw error{context_in_step_error};
 }
 
-turn_result run_step(const context::parts& turn, const step_function& step, const outside_world& outside,
-                     const progress_sink& progress, const std::stop_token& stop) {
+turn_result run_step(const context::parts& turn, const turn_request& request, const step_function& step,
+                     const outside_world& outside, const progress_sink& progress, const std::stop_token& stop) {
   const unwitnessed allowed;
   turn_result out;
   out.rule.outage = step.name;
   step_of_thread = step_state::running;
   progress_of_thread = &progress;
+  request_of_thread = &request;
   const print_scope prints{turn};
   try {
     out.mail.push_back(call_step(step, outside, stop));
   } catch (...) {
     out.error = describe_failure(std::current_exception());
-    out.trace = trace_of_failure(turn.course.now, std::current_exception());
+    out.trace = trace_of_failure(request, std::current_exception());
   }
   if (std::exchange(step_of_thread, step_state::none) == step_state::has_used_context)
     out.error = context_in_step_error;

@@ -1,6 +1,9 @@
 // Keys, and the rows that a turn has seen and changed.
+#include "callers.hpp"
 #include "context_parts.hpp"
 #include "json_fields.hpp"
+#include "signet/witness.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -77,6 +80,12 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
           turn.rows.emplace(row.key, seen_row{row});
       return std::min(range.before, wanted.before);
     }
+  // Before the next check, because a replay must throw what the turn has caught.
+  if (turn.request.rows.size() >= turn_reads_max)
+    throw_excess("more than " + std::to_string(turn_reads_max) + " reads in one turn; read a range at once");
+  turn_result alone;
+  alone.read = wanted;
+  need_within_limits(alone);
   if (const auto& course = turn.course; !course.is_now()) {
     const bool lacks_rows = course.has_lacked_rows || course.past[course.at].lacks_rows;
     throw error{std::string{"it reads rows that it did not read then"} +
@@ -84,10 +93,23 @@ std::string see(context::parts& turn, const rows_wanted& wanted) {
   }
   if (turn.lacks_input())
     throw input_lacking{};
-  if (turn.course.more_rows && turn.course.more_rows(wanted))
+  if (const unwitnessed allowed; turn.course.more_rows && turn.course.more_rows(wanted))
     return see(turn, wanted);
   turn.result.read = wanted;
+  turn.final_trace = trace_of_call(__builtin_return_address(0));
   throw input_lacking{};
+}
+
+/// Checks all but the size of the row, which the handler fills later.
+void count_change(context::parts& turn, const std::string& key) {
+  if (const auto found = turn.rows.find(key); found != turn.rows.end() && found->second.changed)
+    return;
+  turn_result alone;
+  alone.rows.push_back({key, {}, {}});
+  need_within_limits(alone);
+  if (turn.rows_changed == turn_rows_max)
+    throw_excess("more than " + std::to_string(turn_rows_max) + " rows changed in one turn");
+  ++turn.rows_changed;
 }
 
 } // namespace
@@ -122,7 +144,9 @@ any_object& any_table::write(const typed_key& key, const permalink& about, bool 
   need_no_step();
   auto& turn = of_->parts_;
   const auto name = key.encoded();
-  if (replace || read(name, name + '\1', 1).empty())
+  const bool is_new = replace || read(name, name + '\1', 1).empty();
+  count_change(turn, prefix_ + name);
+  if (is_new)
     turn.rows[prefix_ + name] = {{}, &turn.forgotten.emplace_back(), type_};
   auto& row = turn.rows.at(prefix_ + name);
   row.changed = true;
@@ -133,7 +157,9 @@ any_object& any_table::write(const typed_key& key, const permalink& about, bool 
 
 void any_table::erase(const typed_key& key) const {
   need_no_step();
-  of_->parts_.rows[prefix_ + key.encoded()] = {.stands = {}, .changed = true};
+  const auto name = prefix_ + key.encoded();
+  count_change(of_->parts_, name);
+  of_->parts_.rows[name] = {.stands = {}, .changed = true};
 }
 
 std::vector<table_row> context::parts::changed_rows() const {

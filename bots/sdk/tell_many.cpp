@@ -17,7 +17,7 @@ public:
     if (whole.stands != wait_state::phase::created || whole.timeout)
       throw error{"c.tell_many is awaited once, and without a timeout"};
     whole.stands = wait_state::phase::succeeded;
-    turn.course.is_resumable = true;
+    turn.course.records_settings = true;
     if (!turn.result.mail.empty() || !turn.rows.empty()) // a page may not fit this turn
       end_turn();
   }

@@ -54,6 +54,7 @@ public:
   std::shared_ptr<step_function> step_at(std::size_t index) const override {
     return index < members_.all().size() ? members_.all()[index]->step : nullptr;
   }
+  std::size_t count_steps() const override { return members_.count_steps(); }
 
 private:
   static bool is_waiting(const wait_state* member) { return member->stands == phase::waiting; }
@@ -65,9 +66,10 @@ private:
     whole_.stands = phase::waiting;
     for (auto* member : members_.all()) {
       member->stands = phase::waiting;
-      turn_.course.is_resumable |= members_.is_large() || member->what == kind::step || member->what == kind::signal;
+      turn_.course.records_settings |=
+          members_.is_large() || member->what == kind::step || member->what == kind::signal;
     }
-    turn_.is_blocked = true;
+    turn_.is_blocked = turn_.course.has_blocked = true;
     if (!is_lone_call_) {
       turn_.group_shape = (whole_.what == kind::first ? "first" : "all") + members_.shape();
       describe_suspension(false);
@@ -166,7 +168,10 @@ std::unique_ptr<running_wait> start_group(context::parts& turn, wait_state& whol
 
 bool context::parts::await(std::size_t wait) {
   auto& whole = course.waits.at(wait);
-  auto started = whole.what == wait_state::kind::tells ? start_tells(*this, whole) : start_group(*this, whole);
+  return await(whole.what == wait_state::kind::tells ? start_tells(*this, whole) : start_group(*this, whole));
+}
+
+bool context::parts::await(std::unique_ptr<running_wait> started) {
   const bool has_ended = started->run();
   course.waiting = has_ended ? nullptr : std::move(started);
   return has_ended;

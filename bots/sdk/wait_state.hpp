@@ -56,6 +56,7 @@ public:
   virtual bool run() = 0;
   /// Null: that member is not a step.
   virtual std::shared_ptr<step_function> step_at(std::size_t /*index*/) const { return nullptr; }
+  virtual std::size_t count_steps() const { return 0; }
 };
 
 /// Throws the call_failed of a wait that has not succeeded, or error if it was not awaited.

@@ -3,6 +3,7 @@
 #include "invocation_rules.hpp"
 #include "json_fields.hpp"
 #include "step_rules.hpp"
+#include "turn_limits.hpp"
 
 #include <algorithm>
 
@@ -25,6 +26,23 @@ bool is_given_up_step(const wait_state& wait) {
   return wait.stands == phase::refused && wait.step &&
          (wait.answer->type == step_failed_type || wait.answer->type == step_late_type);
 }
+
+/// The wait for a person's answer to a question.
+class awaited_answer final : public running_wait {
+public:
+  awaited_answer(context::parts& turn, std::string_view type) : turn_{turn}, type_{type} {}
+
+  bool run() override {
+    if (!turn_.suspend(type_))
+      return false;
+    turn_.course.failures.note_end(!std::holds_alternative<message_arrived>(turn_.request.cause));
+    return true;
+  }
+
+private:
+  context::parts& turn_;
+  std::string type_;
+};
 
 } // namespace
 
@@ -108,7 +126,7 @@ void context::prepare_signal(std::string_view type) {
 
 void context::prepare_group(bool needs_all, const std::vector<wait_handle>& members) {
   if (const auto limit = needs_all ? group_members_max : turn_waits_max; members.size() > limit)
-    throw error{"more than " + std::to_string(limit) + " waits in one group"};
+    throw_excess("more than " + std::to_string(limit) + " waits in one group");
   if (members.empty() && !needs_all)
     throw error{"c.first needs at least one call or sleep"};
   wait_state group{needs_all ? wait_state::kind::all : wait_state::kind::first};
@@ -134,13 +152,12 @@ bool context::is_answered(std::string_view type, const std::optional<wait_handle
     question.stands = phase::waiting;
     parts_.suspension.deadline = parts_.time_after(question.timeout.value());
   }
-  if (!parts_.suspend(type))
-    return false;
-  const bool has_failed = !std::holds_alternative<message_arrived>(parts_.request.cause);
-  parts_.course.failures.note_end(has_failed);
-  if (has_failed)
+  return parts_.await(std::make_unique<awaited_answer>(parts_, type));
+}
+
+void context::need_answer() const {
+  if (!std::holds_alternative<message_arrived>(parts_.request.cause))
     throw_failure_of({.stands = is_cancellation(parts_.request.cause) ? phase::cancelled : phase::late});
-  return true;
 }
 
 void context::parts::need_awaited() const {

@@ -1,15 +1,15 @@
 // What shared libraries call too (std::chrono does, inside libstdc++) is defined here under its own name: the dynamic
 // linker prefers the program's definition, and dlsym finds the next one. For what a static link cannot have twice see
 // witness_renamed.cpp.
+#include "callers.hpp"
+#include "turn_values.hpp"
 #include "witness_parts.hpp"
 
 #include <dlfcn.h>
-#include <elf.h>
 #include <sys/random.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
-#include <unwind.h>
 
 #include <atomic>
 #include <cerrno>
@@ -18,10 +18,6 @@
 #include <new>
 
 #pragma weak dlsym  // none in a static program
-
-extern "C" {
-extern const char __executable_start[], etext[];
-}
 
 namespace signet::bots {
 namespace {
@@ -76,36 +72,12 @@ F* next_definition(std::atomic<F*>& known, const char* name, F* instead) {
   return found;
 }
 
-bool is_position_independent() {
-  constexpr std::size_t type_at = 16;
-  return __executable_start[type_at] == ET_DYN;
-}
-
-struct walk {
-  const void* from;
-  std::array<std::uintptr_t, 3>& callers;
-  std::size_t count = 0;
-  bool begun = false;
-};
-
-_Unwind_Reason_Code step(_Unwind_Context* frame, void* raw) {
-  auto& walk = *static_cast<struct walk*>(raw);
-  const auto at = _Unwind_GetIP(frame);
-  walk.begun = walk.begun || at == reinterpret_cast<std::uintptr_t>(walk.from);
-  const auto begin = reinterpret_cast<std::uintptr_t>(__executable_start);
-  if (!walk.begun || at < begin || at >= reinterpret_cast<std::uintptr_t>(etext))
-    return _URC_NO_REASON;  // ours, or in a library
-  walk.callers[walk.count++] = at - 1 - (is_position_independent() ? begin : 0);
-  return walk.count == walk.callers.size() ? _URC_END_OF_STACK : _URC_NO_REASON;
-}
-
 void note(watch& by, source what, const void* caller) {
   if (by.seen[what])
     return;
   const unwitnessed myself;
   by.seen[what] = true;
-  walk found{caller, by.callers[what]};
-  _Unwind_Backtrace(step, &found);
+  find_callers(caller, by.callers[what]);
 }
 
 /// Between 1 and about 28 years ago, at any hour.
@@ -120,15 +92,27 @@ int ask_clock(clockid_t which, timespec* out) {
 }
 
 int answer_clock(clockid_t which, timespec* out, const void* caller) {
+  const bool system = which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE || which == CLOCK_TAI;
+  if (system && supplying_turn) {
+    const auto now_ms = value(time_of(*supplying_turn));
+    *out = {static_cast<std::time_t>(now_ms / 1000), static_cast<long>(now_ms % 1000 * 1'000'000)};
+    return 0;
+  }
   const auto done = ask_clock(which, out);
   auto* by = watching;
   if (!by || done != 0)
     return done;
-  const bool system = which == CLOCK_REALTIME || which == CLOCK_REALTIME_COARSE || which == CLOCK_TAI;
   note(*by, system ? system_clock : steady_clock, caller);
   if (system)
     out->tv_sec -= earlier_by(*by);
   return done;
+}
+
+/// The caller gets real entropy in any case, because it may seed a generator that outlives the turn.
+void note_entropy(const void* caller) {
+  if (supplying_turn)
+    reject_entropy(*supplying_turn, caller);
+  note(system_random, caller);
 }
 
 void* allocate_here(std::size_t size) {
@@ -182,14 +166,7 @@ std::string describe(const foreign_source& source) {
   auto out = "it asks " + std::string{source.name} + ": use " + std::string{source.instead};
   if (source.callers[0] == 0)
     return out;
-  out += "; who asks: addr2line -Cpife " + std::string{program_invocation_name};
-  for (const auto caller : source.callers)
-    if (caller != 0) {
-      char text[24];
-      std::snprintf(text, sizeof text, " %#zx", static_cast<std::size_t>(caller));
-      out += text;
-    }
-  return out;
+  return out + "; who asks: " + command_for_lines(source.callers);
 }
 
 } // namespace signet::bots
@@ -214,9 +191,12 @@ int gettimeofday(timeval* out, void*) noexcept {
   *out = {now.tv_sec, now.tv_nsec / 1000};
   return done;
 }
+int timespec_get(timespec* out, int base) noexcept {
+  return base == TIME_UTC && answer_clock(CLOCK_REALTIME, out, __builtin_return_address(0)) == 0 ? base : 0;
+}
 
 ssize_t getrandom(void* out, std::size_t size, unsigned flags) {
-  note(system_random, __builtin_return_address(0));
+  note_entropy(__builtin_return_address(0));
   return syscall(SYS_getrandom, out, size, flags);
 }
 int getentropy(void* out, std::size_t size) {
@@ -225,7 +205,7 @@ int getentropy(void* out, std::size_t size) {
     errno = EIO;
     return -1;
   }
-  note(system_random, __builtin_return_address(0));
+  note_entropy(__builtin_return_address(0));
   for (std::size_t done = 0; done < size;) {
     const auto got = syscall(SYS_getrandom, static_cast<char*>(out) + done, size - done, 0);
     if (got < 0 && errno != EINTR)

@@ -10,6 +10,7 @@
 
 #include <malloc.h>
 #include <pthread.h>
+#include <sodium.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -70,17 +71,17 @@ private:
     const std::lock_guard lock{taking_};
     auto request = read_next();
     for (; request && (request->step || request->stop); request = read_next())
-      serve_step(*request);
+      serve_step(std::move(*request));
     return request;
   }
   /// In the order of the requests, because each one may rely on the replay for the one before.
-  void serve_step(const turn_request& request) {
+  void serve_step(turn_request request) {
     if (!std::exchange(has_steps_, true))
       be_modest();
-    if (request.stop)
-      steps_.stop(request.id);
+    if (const auto id = request.id; request.stop)
+      steps_.stop(id);
     else
-      steps_.start(request.id, handlers_.prepare_step(program_, request, {}, [this, id = request.id](std::string_view text) {
+      steps_.start(id, handlers_.prepare_step(program_, std::move(request), {}, [this, id](std::string_view text) {
         answer(progress_line(id, text));
       }));
   }
@@ -129,12 +130,14 @@ private:
   bool closed_ = false, has_steps_ = false;
   std::exception_ptr failed_;
   handler_store handlers_;
-  step_threads steps_{[this](const turn_result& result) { answer(to_line(result, {})); }};
+  step_threads steps_{[this](const turn_result& result, const turn_request& of) { answer(to_line(result, of)); }};
 };
 
 } // namespace
 
 void serve(const program& of, int in, int out, std::optional<std::uint64_t> disguise) {
+  if (sodium_init() < 0)  // it asks for entropy, so a handler must not be the first to call it
+    throw std::runtime_error{"libsodium cannot be initialised"};
   const filtered_streams prints;
   desk shared{of, in, out, disguise};
   std::vector<std::jthread> others;

@@ -8,6 +8,7 @@
 // the handler for it runs once, and everything it did through `c` becomes ONE entry of the event log: state, messages,
 // timers, and the fact that the cause is handled. If it throws, nothing of that has happened, and it runs again later.
 // So a handler keeps nothing in memory and asks nobody but `c`: not the clock, not std::random_device, no service directly.
+// Only in a dialogue do the clock and std::random_device give values of the turn.
 //
 // Threads: turns of one user run one after another. Turns of different users run side by side if the bot says parallel(n)
 // with n > 1; then what handlers capture, and globals, are shared, and may only be read. What `c` gives is the turn's own.

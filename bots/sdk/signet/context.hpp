@@ -80,11 +80,12 @@ private:
 ///
 /// Waiting ends the turn and commits its effects to the log. When a message of the awaited type arrives, the handler is
 /// replayed from the start with the same answers, times, random numbers and states. Replayed actions have no effect,
-/// and execution continues after the last co_await. So all rules for handlers apply, and three more:
+/// and execution continues after the last co_await. In a dialogue, the system clock, std::random_device and rand() give
+/// values of the turn, and getrandom() fails the turn. All other rules for handlers apply, and three more:
 /// - c.state() is that of the turn: ask for it again after a co_await. Writing to an older one fails the run.
 /// - A user has one dialogue at a time; another that waits takes its place. Messages of other types go to their
 ///   handlers. If an answer is refused, it is waited for again.
-/// - Each turn adds about 600 bytes and its message to a journal of at most 2 MiB. A handler that has called an actor,
+/// - Each turn adds about 600 bytes and its message to a journal of at most 16 MiB. A handler that has called an actor,
 ///   slept or acted outside continues on its release. Other dialogues continue on the newest release, which must ask
 ///   the same in the same order; if it does not, the run fails and says where they differ.
 class [[nodiscard]] dialogue {
@@ -121,12 +122,7 @@ public:
   }
 
   /// Until it waits or ends. Once. A handler that discards a dialogue without running it fails.
-  void run() const {
-    handle_.promise().has_started = true;
-    handle_.resume();
-    if (handle_.promise().failed)
-      std::rethrow_exception(handle_.promise().failed);
-  }
+  void run() const;
 
 private:
   friend class context;
@@ -137,7 +133,8 @@ private:
 
 /// What a handler is given: its conversation, at this moment. Lives for one call. Not thread-safe.
 ///
-/// A call that exceeds a limit immediately throws an error that names the limit. signet/turn.hpp lists all limits.
+/// A call that exceeds a limit immediately throws an error that names the limit. If it is not caught, the turn gets no
+/// further attempt. signet/turn.hpp lists all limits.
 class context {
 public:
   context(const context&) = delete;
@@ -169,6 +166,9 @@ public:
   /// When this turn began; the same at every attempt that the log keeps.
   time_point now() const;
   randomness& random();
+  /// A new random UUID (version 4) as text. It cannot be guessed, and is the same when the turn runs again.
+  /// In a step or an effect, it differs in each attempt.
+  std::string uuid();
 
   // Messages. They leave when the turn is in the log, in this order: at most 256 and 448 KiB, each at most 190 KiB.
   /// To the user; names the message that came, and stays in its thread. In an actor that was called: the answer, once.
@@ -442,9 +442,10 @@ private:
   void start(dialogue returned);
   wait_handle prepare_question();
   void limit(const wait_handle& handle, milliseconds duration);
-  /// Whether a message of this type has ended the waiting; then it is what has happened, from now on. Throws
-  /// call_failed if something else has.
+  /// Whether the wait for a message of this type has ended; then its cause is what has happened, from now on.
   bool is_answered(std::string_view type, const std::optional<wait_handle>& timeout);
+  /// Throws call_failed if a timeout or a cancellation has ended that wait.
+  void need_answer() const;
   void reply(const any_object& value, const object_type& type);
   any_object& received(const object_type& type);
   any_object& remembered(const object_type& type);
@@ -465,6 +466,7 @@ bool answer<T>::await_ready() const {
 }
 template <class T>
 auto answer<T>::await_resume() const {
+  to_->need_answer();
   if constexpr (std::is_same_v<T, std::string_view>)
     return to_->text();
   else

@@ -3,6 +3,8 @@
 // sources of randomness and operator new of this program stand aside for it: they note who asks, and answer otherwise than
 // the first time.
 //
+// The same functions give a handler that can wait the time and the random numbers of its turn. Those are not reported.
+//
 // The price when nothing is witnessed: a look at a thread's variable for each such call, and one jump. In a program that is
 // linked statically a look at the clock is a system call, somewhat below 1 µs.
 //
@@ -37,7 +39,7 @@ struct witnessed_turn {
 witnessed_turn witness_turn(const program& of, const turn_request& request, std::uint64_t disguise,
                             const outside_world& outside = {});
 
-/// While it lives, this thread is not witnessed.
+/// While it lives, this thread is not witnessed, and sees the real clock and random sources. It must not live across a co_await.
 class unwitnessed {
 public:
   unwitnessed();
@@ -46,6 +48,7 @@ public:
 
 private:
   void* watch_;
+  context::parts* turn_;
 };
 
 } // namespace signet::bots

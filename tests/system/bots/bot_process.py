@@ -15,6 +15,20 @@ def request(id, text=None, state=None, **more):
     return out
 
 
+def journal_entry(asked, result):
+    """What a node records of a turn that suspends."""
+    wait = result["journal"]
+    return {"request": json.dumps(asked), "awaits": wait["awaits"], "fingerprint": wait.get("fingerprint", ""), "has_state": True}
+
+
+def step_request(id, journal, then=None, **more):
+    """For the lone step of the wait in which `journal` ends. `then` is the id of the turn that it may continue with."""
+    out = {"id": id, "step": 0, "contract": 3, "journal": journal, **more}
+    if then is not None:
+        out["then"] = request(then, mail={"kind": "answer", "actor": "signet:step/0", "call": 1, "type": "text"})
+    return out
+
+
 class Dialogue:
     """The turns of one user, with the state and the journal that a node would keep. The handlers wait only for the user."""
 
@@ -29,7 +43,7 @@ class Dialogue:
         result = self.bot.read()
         self.state = result.get("state", self.state)
         if isinstance(wait := result.get("journal"), dict):
-            step = {"request": json.dumps(asked), "awaits": wait["awaits"], "fingerprint": wait.get("fingerprint", ""), "has_state": True}
+            step = journal_entry(asked, result)
             self.journal = [*self.journal, step] if resumes else [step]
         elif wait == "end":
             self.journal = []

@@ -1,4 +1,4 @@
-// Bots that do what a handler should not, for the tests of program mode. Two in one program.
+// Bots that do what a handler should not, for the tests of program mode. Three in one program.
 #include <signet/bot.hpp>
 
 #include <atomic>
@@ -54,6 +54,19 @@ SIGNET_BOT(rowdy) {
     } else if (said == "not UTF-8") {
       c.send({c.user(), "\xff", "", {}, {}, {}});
     }
+  });
+}
+
+/// Runs two steps. Between them, it does what the text says.
+SIGNET_BOT(stepper) {
+  on_text([](context& c) -> dialogue {
+    const auto id = c.uuid();
+    const auto echo = [&](const std::string&) { return id; };
+    c.reply(co_await c.run("first", echo));
+    while (c.text() == "hang")
+      std::this_thread::sleep_for(1s);
+    c.reply(std::to_string(std::chrono::system_clock::now().time_since_epoch() / 1ms));
+    c.reply(co_await c.run("second", echo));
   });
 }
 

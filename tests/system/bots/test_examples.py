@@ -9,7 +9,7 @@ import time
 import unittest
 
 import signet_bot
-from tests.system.bots.bot_process import LINK, BotProcess, Dialogue, request
+from tests.system.bots.bot_process import LINK, BotProcess, Dialogue, journal_entry, request, step_request
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 
@@ -101,35 +101,47 @@ class Lookup(unittest.TestCase):
                               env={"BOT_HTTP_LOOKUP__SERVICE": f"127.0.0.1:{service.server_port}"})
         self.addCleanup(self.bot.__exit__)
 
-    def test_the_answer_of_the_service_reaches_the_user_and_the_log(self):
-        result = self.bot.ask(1, "capital of France")
-        self.assertEqual(result["send"], [{"text": "Paris, bien sûr"}])
-        self.assertEqual(result["outside"], [{"name": "lookup", "answer": "Paris, bien sûr"}])
-        self.assertEqual(self.bot.ask(2, "capital of Atlantis")["send"], [{"text": "Nothing is known of that."}])
+    def look_up(self, question, **more):
+        """Returns the result of the step, and that of the turn after it if there is one."""
+        asked = request(1, question)
+        asked["message"].update(more)
+        self.bot.write(asked)
+        self.bot.write(step_request(2, [journal_entry(asked, self.bot.read())], then=3))
+        step = self.bot.read()
+        return step, self.bot.read() if "continued_ms" in step else None
 
-    def test_a_repeated_question_carries_the_same_key_and_an_answered_one_is_not_asked(self):
-        for id in (1, 1):
-            self.bot.ask(id, "capital of France")
-        self.bot.ask(2, message={**request(2, "capital of France")["message"], "link": "22" * 32})
+    def test_the_answer_of_the_service_reaches_the_user_and_the_log(self):
+        step, turn = self.look_up("capital of France")
+        self.assertEqual(step["mail"][0]["text"], "Paris, bien sûr")
+        self.assertEqual([each["text"] for each in turn["send"]], ["Paris, bien sûr"])
+        self.assertEqual(self.look_up("capital of Atlantis")[1]["send"][0]["text"], "Nothing is known of that.")
+        self.assertEqual(len(Service.seen), 2)
+
+    def test_a_repeated_question_carries_the_same_key_in_every_language(self):
+        for link in (LINK, LINK, "22" * 32):
+            self.look_up("capital of France", link=link)
         keys = [key for _, key in Service.seen]
         self.assertEqual(keys[0], keys[1])
         self.assertNotEqual(keys[0], keys[2])
-        in_python = []
-        signet_bot.Context(request(1, "capital of France")).effect("lookup", lambda key: in_python.append(key) or "")
-        self.assertEqual(in_python, keys[:1])  # a bot may change its language
 
-        known = self.bot.ask(1, "capital of France", outside=[{"name": "lookup", "answer": "Lyon"}])
-        self.assertEqual(known["send"], [{"text": "Lyon"}])
-        self.assertEqual(len(Service.seen), 3)
+        in_python = signet_bot.Bot("lookup")
+
+        @in_python.on("text")
+        async def look_up(c):
+            await c.run("lookup", lambda key: key)
+
+        asked = request(1, "capital of France")
+        step = in_python.turn(step_request(2, [journal_entry(asked, in_python.turn(asked))]))
+        self.assertIn(keys[0], step["mail"][0]["text"])
 
     def test_a_pause_breaks_no_question(self):
-        self.assertNotIn("error", self.bot.ask(1, f"pause {self.bot.process.pid}"))
+        self.assertNotIn("error", self.look_up(f"pause {self.bot.process.pid}")[0])
 
-    def test_a_service_that_is_down_fails_the_turn(self):
-        self.assertEqual(self.bot.ask(1, "crash")["error"], "the lookup service has answered with status 500")
+    def test_a_service_that_is_down_fails_the_step(self):
+        self.assertEqual(self.look_up("crash")[0]["error"], "the lookup service has answered with status 500")
         self.stop()
         self.stop = None
-        self.assertEqual(self.bot.ask(2, "capital of France")["error"], "the lookup service cannot be reached")
+        self.assertEqual(self.look_up("capital of France")[0]["error"], "the lookup service cannot be reached")
 
 
 if __name__ == "__main__":

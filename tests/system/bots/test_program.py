@@ -8,7 +8,7 @@ import socket
 import subprocess
 import unittest
 
-from tests.system.bots.bot_process import BotProcess, request
+from tests.system.bots.bot_process import BotProcess, journal_entry, request, step_request
 
 BOTS = pathlib.Path(os.environ["SIGNET_BOTS"])
 ECHO, ROWDY = str(BOTS / "bot_echo"), os.environ["SIGNET_ROWDY_BOT"]
@@ -88,6 +88,22 @@ class Program(unittest.TestCase):
         with BotProcess(ROWDY, "--bot", "rowdy") as bot:
             self.assertNotIn("trace", bot.ask(1, "system clock"))
         self.assertEqual(run(ROWDY, "--witness", "x").returncode, 73)
+
+    def test_a_handler_continues_after_its_steps_while_another_hangs(self):
+        with BotProcess(ROWDY, "--bot", "stepper") as bot:
+            for key, text in enumerate(("hang", "go"), 1):
+                journal = [journal_entry(request(1, text), bot.ask(1, text))]
+                bot.write(step_request(10 * key, journal, then=10 * key + 1, cache={"key": key, "from": 0}))
+                first = bot.read()
+                self.assertEqual(first["id"], 10 * key)
+            uuid, now_ms = first["mail"][0]["text"], request(1)["now_ms"] + first["continued_ms"]
+            turn = bot.read()
+            self.assertEqual((turn["id"], [each["text"] for each in turn["send"]]), (21, [uuid, str(now_ms)]))
+            bot.write(step_request(22, [], then=23, cache={"key": 2, "from": 2}))
+            self.assertEqual(bot.read()["mail"][0]["text"], uuid)
+            self.assertEqual(bot.read()["journal"], "end")
+            bot.write(step_request(12, [], cache={"key": 1, "from": 1}))
+            self.assertEqual(bot.read(), {"id": 12, "needs_journal": True})
 
     def test_one_socket_serves_for_both_directions(self):
         ours, theirs = socket.socketpair()

@@ -176,7 +176,8 @@ BOOST_AUTO_TEST_CASE(a_failure_is_told_in_one_sentence_and_quotes_no_foreign_tex
   BOOST_TEST(say("fail").error.value() == "no luck");
   BOOST_TEST(say("std").error.value() == "std::out_of_range: at");
   BOOST_TEST(say("odd").error.value() == "int");
-  BOOST_TEST(say("large").error.value() == "bytes of one message: 194561, and 194560 are allowed");
+  BOOST_TEST(say("large").error.value() ==
+             "bytes of one message: 194561, and 194560 are allowed; split it, or send it with c.reply_file");
 }
 
 BOOST_AUTO_TEST_CASE(the_manifest_is_what_the_block_says) {

@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(a_final_failure_names_the_effect_and_repeats_none) {
       }
     });
     BOOST_TEST(error.starts_with(R"(in the effect "2")"), error);
-    BOOST_TEST(error.ends_with(refuses ? "return a result instead" : "65536 are allowed"), error);
+    BOOST_TEST(error.ends_with(refuses ? "return a result instead" : "recorded in turns of their own"), error);
     BOOST_TEST(runs == "12");
   }
 }

@@ -4,8 +4,11 @@
 
 #include "conformer_script.hpp"
 
+#include <atomic>
 #include <fstream>
 #include <iostream>
+#include <random>
+#include <unistd.h>
 
 namespace {
 
@@ -140,6 +143,31 @@ bool use_inputs(context& c, const std::string& verb, const std::string& text, co
   return true;
 }
 
+std::string entropy_in_hex() {
+  std::array<std::uint8_t, 16> entropy{};
+  if (getentropy(entropy.data(), entropy.size()) != 0)
+    throw error{"getentropy has failed"};
+  return signet::to_hex(entropy);
+}
+
+bool use_system(context& c, const std::string& verb, std::string& last) {
+  static std::atomic<int> evaluations = 0;
+  if (verb == "uuid")
+    last = c.uuid();
+  else if (verb == "random")
+    last = std::to_string(std::mt19937_64{std::random_device{}()}());
+  else if (verb == "clock")
+    last = std::to_string(std::chrono::system_clock::now().time_since_epoch() / milliseconds{1});
+  else if (verb == "entropy")
+    last = entropy_in_hex();
+  else if (verb == "unstable") // processes in different sandboxes can have the same id
+    last = std::to_string(std::chrono::steady_clock::now().time_since_epoch().count()) + "." +
+           std::to_string(++evaluations);
+  else
+    return verb == "echo";
+  return true;
+}
+
 void take_step(context& c, const json& step, script& run);
 
 void catch_error(context& c, const json& step, script& run) {
@@ -181,7 +209,7 @@ void take_step(context& c, const json& step, script& run) {
     throw error{text};
   else if (!use_messages(c, verb, text, step) && !use_state(c, verb, text, run) &&
            !use_inputs(c, verb, text, step, run) && !use_table(c, verb, step, run.last) &&
-           !use_workflow(c, verb, step, run))
+           !use_workflow(c, verb, step, run) && !use_system(c, verb, run.last))
     throw error{"unknown step " + verb};
 }
 

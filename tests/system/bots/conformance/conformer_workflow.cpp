@@ -90,6 +90,8 @@ call_answer<> step_of(context& c, const json& member, const script& run) {
   if (policy.contains("retry_ms"))
     options.retry_for = milliseconds{policy.value("retry_ms", 0)};
   const auto work = [&](const std::string& key, const std::stop_token& stop) {
+    if (member[2][0] == "echo")
+      return run.last;
     return member[2][0] == "step_key" ? key : do_work(c, run.release, member[2], stop);
   };
   return c.run(member[1].get<std::string>(), work, options);
