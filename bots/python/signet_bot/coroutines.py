@@ -1,45 +1,40 @@
 """Finds the coroutines that a handler creates and never awaits. Python itself only warns about them."""
 from __future__ import annotations
 
-import contextlib
+import contextvars
 import gc
 import threading
 import warnings
-from typing import Any, Iterator
+from typing import Any
 
 
-class _Watch(threading.local):
-    found: list[str] | None = None
-    is_collecting = False
+class _Collector(threading.local):
+    is_running = False
 
 
-_watch = _Watch()
+_collector = _Collector()
+_found: contextvars.ContextVar[list[str] | None] = contextvars.ContextVar("unawaited", default=None)
 # The interpreter calls this function for each such coroutine. Unlike the warning, no filter can suppress that call.
 _warn = getattr(warnings, "_warn_unawaited_coroutine")
 
 
 def _note_unawaited(coroutine: Any) -> None:
-    if _watch.found is None or _watch.is_collecting:  # the collector also frees what other turns have left behind
+    found = _found.get()
+    if found is None or _collector.is_running:  # the collector also frees what other turns have left behind
         _warn(coroutine)
     else:
         code = coroutine.cr_code
-        _watch.found.append(f"{code.co_name} ({code.co_filename}:{code.co_firstlineno})")
+        found.append(f"{code.co_name} ({code.co_filename}:{code.co_firstlineno})")
 
 
 def _note_collection(phase: str, info: dict[str, int]) -> None:
-    _watch.is_collecting = phase == "start"
+    _collector.is_running = phase == "start"
 
 
 setattr(warnings, "_warn_unawaited_coroutine", _note_unawaited)
 gc.callbacks.append(_note_collection)
 
 
-@contextlib.contextmanager
-def watch_unawaited() -> Iterator[list[str]]:
-    """Gives the names and places of the async functions whose coroutines this thread discards without starting them."""
-    found: list[str] = []
-    outer, _watch.found = _watch.found, found
-    try:
-        yield found
-    finally:
-        _watch.found = outer
+def watch_unawaited(found: list[str]) -> None:
+    """From now on, `found` gets the name and place of each coroutine that is discarded unstarted in this contextvars.Context."""
+    _found.set(found)

@@ -4,10 +4,10 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import sys
-from typing import TYPE_CHECKING, Any, Callable
+from typing import Any, Callable
 
-if TYPE_CHECKING:
-    from .context import Context
+from .execution import Execution
+from .protocol import Json
 
 INTERRUPTED_RUNS_MAX = 1024
 
@@ -19,27 +19,31 @@ _interrupted: dict[str, int] = {}
 class Run:
     """The work on one request of the node."""
 
-    def __init__(self, request: dict[str, Any]) -> None:
+    def __init__(self, request: Json, send_progress: Callable[[str], None] | None = None) -> None:
         #: Whether keys and the messages of exceptions may be shown.
         self.is_verbose = "signet:error_messages" in request.get("config", ())
-        self.context: Context | None = None
-        self.send_progress: Callable[[str], None] | None = None  # only in the function of a step
+        self.send_progress = send_progress  # only in the function of a step
+        self._execution: Execution | None = None
         self._request, self._seed = request, request.get("seed", "")
         self._writes, self._earlier_writes = 0, _interrupted.pop(self._seed, 0)
         self._is_at_line_start = True
 
-    def perform(self, work: Callable[[], Any]) -> Any:
+    def perform(self, work: Callable[..., Any], *arguments: Any) -> Any:
         for stream in sys.stdout, sys.stderr:
-            if stream and not isinstance(stream.write, _FilteredWrite):
+            if stream and type(stream.write) is not _FilteredWrite:
                 with contextlib.suppress(AttributeError):
                     setattr(stream, "write", _FilteredWrite(stream.write))
         token = current_run.set(self)
         try:
-            return work()
+            return work(*arguments)
         finally:
             current_run.reset(token)
 
-    def note_result(self, result: dict[str, Any]) -> None:
+    def follow(self, execution: Execution) -> None:
+        """The run continues in this handler."""
+        self._execution = execution
+
+    def note_result(self, result: Json) -> None:
         if self._writes and result.keys() & {"begin", "read", "http"}:
             if len(_interrupted) >= INTERRUPTED_RUNS_MAX:
                 _interrupted.clear()
@@ -52,15 +56,19 @@ class Run:
             return text
         name = self._request.get("actor") or "user/" + self._request.get("user", "")[:8]
         prefix = f"[{name}] "
-        out = prefix * self._is_at_line_start + text[:-1].replace("\n", "\n" + prefix) + text[-1]
+        out = text[:-1].replace("\n", "\n" + prefix) + text[-1]
+        if self._is_at_line_start:
+            out = prefix + out
         self._is_at_line_start = text.endswith("\n")
         return out
 
     def _is_repeated(self) -> bool:
-        c = self.context
-        if c and (c.request is not c._now or c._lacking):
+        if not self._execution:
+            return False
+        turn = self._execution.turn
+        if not turn.is_live or turn.lacking:
             return True
-        if not c or c._is_in_effect:
+        if turn.is_in_effect:
             return False
         self._writes += 1
         return self._writes <= self._earlier_writes
@@ -82,9 +90,3 @@ class _FilteredWrite:
         finally:
             current_run.reset(token)
         return len(text)
-
-
-def follow(c: Context) -> None:
-    """The current run continues in the handler of this context."""
-    if run := current_run.get():
-        run.context = c

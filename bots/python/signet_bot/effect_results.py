@@ -5,30 +5,20 @@ import json
 from typing import Any
 
 from .errors import Error
-from .protocol import Json, as_text, read_bytes, write_bytes
-from .values import check_value
+from .protocol import Json, as_text, write_bytes
+from .values import check_value, compact_json
 
-RECORDED_BYTES_MAX = 64 * 1024
 # No text begins with this prefix, because it is not UTF-8. Bytes that begin with it are escaped.
 PREFIX = b"\xffsignet:"
 JSON_PREFIX, BYTES_PREFIX = PREFIX + b"json:", PREFIX + b"bytes:"
 
 
-def encode_result(name: str, result: Any, earlier_bytes: int) -> Json:
-    """Raises Error if the result cannot be recorded together with the earlier ones of its turn."""
+def encode_result(name: str, result: Any) -> Json:
+    """Raises Error if the result cannot be recorded."""
     try:
-        record = {"name": name, **write_bytes(_serialise(result), "answer")}
+        return {"name": name, **write_bytes(_serialise(result), "answer")}
     except (RecursionError, ValueError):
         raise Error("the result of an effect contains itself, or exceeds the limits of JSON") from None
-    size = earlier_bytes + recorded_size(record)
-    if size > RECORDED_BYTES_MAX:
-        excess = f"bytes of outside calls and their answers: {size}, and {RECORDED_BYTES_MAX} are allowed"
-        raise Error(f"the result of an effect is too large; {excess}")
-    return record
-
-
-def recorded_size(record: Json) -> int:
-    return len(record["name"].encode()) + len(read_bytes(record, "answer"))
 
 
 def decode_result(recorded: bytes) -> Any:
@@ -44,5 +34,5 @@ def _serialise(result: Any) -> str | bytes:
         check_value(result, "the result of an effect", False)
         if isinstance(result, str):
             return result
-        return JSON_PREFIX + json.dumps(result, separators=(",", ":"), ensure_ascii=False).encode()
+        return JSON_PREFIX + compact_json(result).encode()
     return BYTES_PREFIX + binary if binary.startswith(PREFIX) else binary

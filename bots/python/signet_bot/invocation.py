@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import contextlib
-import hashlib
+import contextvars
 import json
 import sys
 import types
@@ -10,23 +10,19 @@ from typing import Any, Callable
 
 from .context import Context
 from .coroutines import watch_unawaited
-from .diagnostics import Run, follow
+from .determinism import make_deterministic
+from .diagnostics import Run, current_run
+from .earlier_states import EarlierStates
 from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
-from .journal import join_state, split_state
-from .members import StepFunction
-from .outside import READ_ONLY
-from .protocol import Json, address_of
-from .suspension import AWAITS_GROUP
-from .values import check_stored, containers
+from .execution import READ_ONLY, Execution
+from .fingerprint import MOVED, Fingerprints
+from .members import Member
+from .messages import reply_object
+from .protocol import Json
+from .routing import Route
+from .turn import Turn
+from .wrapped_state import join_state, split_state
 
-Handler = Callable[[Context], Any]
-
-DIVERGENCES = (
-    "it makes other calls, tells or outside calls",
-    "it sends other contents in a call or a tell",
-    "it makes another HTTP request under the same name",
-)
-PARTS_CHECKED_EACH_TURN_MAX = 256  # with more, only the last turn checks them, which keeps the cost linear
 NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, and no caller or user can be told"
 ABANDONED = (
     "did not finish after an earlier wait had failed, so a compensation may be incomplete; "
@@ -35,99 +31,171 @@ ABANDONED = (
 RETURNED_VALUE = (
     "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
 )
+CONTAINS_YIELD = "the handler contains yield, so it did not run; declare it with def or async def, without yield"
 
 
 class Invocation:
-    def __init__(self, c: Context, handler: Handler, rule: Json) -> None:
-        self.c, self._handler, self.rule = c, handler, rule
-        self._newest = c.request  # of the turns that the handler has seen
-        self._has_started = self._is_checked = self._has_refused = False
-        self._cancels: list[Json] = []  # of the wait that has ended in this turn
-        self._continues = False  # the cause of this turn has not ended the wait
-        self._has_lacked_rows = False
-        self._earlier_parts: dict[int, tuple[Any, Any]] = {}  # of earlier states, each with a shallow copy
+    """One copy of a handler.
+
+    Invariants:
+    * One thread at a time advances it. Between two requests it is suspended, or else it is discarded.
+    * Each replayed turn is compared with the journal before the next one begins, and before a step runs.
+    * What the handler sees does not depend on which of its turns were live in this copy.
+    """
+
+    def __init__(self, execution: Execution, route: Route) -> None:
         self._running: Any = None
-        self._has_returned_value = False
-        self.steps_replayed = 0
+        self.execution, self.route = execution, route
+        self.turns_seen = 0
+        #: The replay has arrived at the turn that the node has asked for.
+        self.is_at_live_turn = execution.turn.is_live
+        #: How a step has changed this copy. A replay would not repeat that.
+        self.was_altered = self.has_altered_context = False
+        self.step_that_assigned: str | None = None
+        self._attempts: set[int] = set()  # of the steps that were prepared on this copy, and have not ended
+        self._fingerprints = Fingerprints(execution)
+        self._earlier_states = EarlierStates()
+        # The handler keeps its context variables across waits, on whichever thread it continues.
+        self._variables = contextvars.copy_context()
+        self._unawaited: list[str] = []
+        self._state_text = ""  # with which the handler has begun its wait
+        self._continues = False  # the cause of the newest turn has not ended the wait
+        self._has_refused = self._has_returned_value = False
 
     def __del__(self) -> None:
         self.discard()
 
-    def find_step(self, past: list[Json], index: int) -> StepFunction:
+    def take_request(self, request: Json) -> None:
+        """For a cached copy."""
+        assert self.execution.waits.suspension
+        self.execution.take_request(request)
+        self.is_at_live_turn = False
+
+    def begin_attempt(self, attempt: int) -> None:
+        self._attempts.add(attempt)
+
+    def end_attempt(self, attempt: int) -> None:
+        self._attempts.remove(attempt)
+
+    @property
+    def has_attempts(self) -> bool:
+        return bool(self._attempts)
+
+    def note_alteration(self, of_context: bool = False, assigning_step: str | None = None) -> None:
+        self.was_altered = True
+        self.has_altered_context |= of_context
+        self.step_that_assigned = self.step_that_assigned or assigning_step
+
+    def find_step(self, past: list[Json], index: int) -> Member:
         """Replays more turns, and returns a member of the wait in which they end."""
         if past:
-            self.c._settings.load(past)
-            with watch_unawaited():
-                self._run(past)
-            self._check_step(past[-1])
-            self._is_checked = True
-        assert self.c._suspension
-        if not (step := self.c._suspension.members[index].step):
+            self._enter(self._replay, past)
+        suspension = self.execution.waits.suspension
+        assert suspension
+        if index >= len(suspension.members) or not suspension.members[index].step:
             raise Error("it has no such step")
-        self.c._is_in_effect = True
-        return step
+        self.execution.turn.start_steps()
+        return suspension.members[index]
 
-    def play(self, past: list[Json]) -> None:
-        """Replays the turns that the handler has not seen yet, and runs the current one."""
+    def play(self, past: list[Json], request: Json) -> Json:
+        """Replays the turns that the handler has not seen yet, runs the current one, and returns its result."""
+        execution = self.execution
         try:
-            with watch_unawaited() as unawaited:
-                waits = self._run([*past, self.c._now])
-            if unawaited:
-                raise Error(f"the async function {unawaited[0]} was called without await, so it did not run")
-            self._check_awaits(waits)
-            self._check_earlier_states()
-            self._check_returned_value(self._handler)
+            self._enter(self._play, past, request)
         except (Refused, CallFailed) as why:
-            if isinstance(why, CallFailed) and (step := why._abandoned_step or self.c._abandoned_step) is not None:
-                raise Error(f'the step "{step}" {ABANDONED}') from None
-            self._has_refused = True
-            self._warn_about_tells()
-            self.undo()
+            if not self.is_at_live_turn:
+                raise Error("it ends") from None
             self._refuse(why)
-        self.c._need_recorded_calls()
+        if self._continues:
+            return self._result_within_wait(request)
+        execution.check_moved_turn()
+        return self._query_result() if execution.is_query else self.result()
 
     def discard(self) -> None:
         """Call it once the result is built. Closing a suspended handler runs its finally blocks, which must not count."""
-        if not isinstance(self._running, types.CoroutineType) or self._running.cr_frame is None:
-            return
-        c = self.c
-        state = c.state  # the result has its own copy
-        c._undo()
-        c.state, c._awaits_while_closing = state, 0
-        c._lacking = {"begin": True}  # no effect runs, and no row is read
         running, self._running = self._running, None
-        closing = Run({})
-        closing.context = c
-        with watch_unawaited(), contextlib.suppress(Exception, Refused, Lacking):
-            closing.perform(running.close)
+        if not isinstance(running, types.CoroutineType) or running.cr_frame is None:
+            return
+        self.execution.turn.abandon()
+        self.execution.waits.close()
+        with contextlib.suppress(Exception, Refused, Lacking):
+            Run({}).perform(self._enter, running.close)
 
-    def _start(self) -> bool:
-        self._has_started = True
-        running = self._running = self._handler(self.c)
-        if isinstance(running, (types.GeneratorType, types.AsyncGeneratorType)):
-            raise Error(
-                "the handler contains yield, so it did not run; declare it with def or async def, without yield"
-            )
+    def _enter(self, work: Callable[..., Any], *arguments: Any) -> None:
+        """Does work that runs the code of the handler."""
+        run = current_run.get()
+        assert run
+        run.follow(self.execution)
+        self._variables.run(current_run.set, run)
+        self._variables.run(work, *arguments)
+
+    def _play(self, past: list[Json], request: Json) -> None:
+        execution = self.execution
+        execution.settings.load((request,))
+        if past:
+            self._replay(past)
+        waits = self._advance(request, is_live=True)
+        if self._continues:
+            return
+        if self._unawaited:
+            raise Error(f"the async function {self._unawaited[0]} was called without await, so it did not run")
+        if not waits:
+            execution.waits.check_all_awaited()
+            self._check_returned_value()
+        elif not execution.waits.suspension:
+            frame = self._running.cr_frame
+            raise Error(f"{frame.f_code.co_filename}:{frame.f_lineno}: {NO_ASYNCIO}")
+        self._earlier_states.check(execution.turn.state, self.turns_seen, is_last_turn=not waits)
+
+    def _replay(self, past: list[Json]) -> None:
+        self.execution.settings.load(past)
+        self._fingerprints.load(past, self.turns_seen)
+        for then in past:
+            if not self._advance(then, is_live=False):
+                raise Error("it ends")
+            if not self._continues:
+                self._note_state(self.execution.turn.state_text())
+            self._fingerprints.check(then, self.turns_seen - 1, None if self._continues else self._state_text)
+
+    def _note_state(self, text: str) -> None:
+        self._state_text = text
+        self._earlier_states.add(self.execution.turn.state)
+
+    def _advance(self, request: Json, is_live: bool) -> bool:
+        """Runs the next turn. True: the handler waits."""
+        execution = self.execution
+        if self.turns_seen == 0:
+            assert execution.turn.request is request
+            self.turns_seen = 1
+            return self._start()
+        suspension = execution.waits.suspension
+        assert suspension
+        self._continues = not suspension.take(request, execution.journal)
+        self.turns_seen += 1
+        self.is_at_live_turn = is_live
+        if self._continues:
+            return True
+        execution.begin_turn(Turn(request, is_live, self._state_text, suspension.mail))
         return self._resume()
 
-    def _run(self, turns: list[Json]) -> bool:
-        """True: the handler waits."""
-        follow(self.c)
-        waits, turns = (True, turns) if self._has_started else (self._start(), turns[1:])
-        for request in turns:
-            if not waits:
-                raise Error("it ends")
-            has_wait_ended = self._advance(request)
-            self.steps_replayed += 1
-            if has_wait_ended:
-                waits = self._resume()
-        return waits
+    def _start(self) -> bool:
+        execution = self.execution
+        may_wait = not execution.is_query and execution.failure is None
+        watch_unawaited(self._unawaited)
+        if may_wait and self.route.is_async:
+            make_deterministic(execution)
+        running = self._running = self.route.handler(Context(execution))
+        if isinstance(running, (types.GeneratorType, types.AsyncGeneratorType)):
+            raise Error(CONTAINS_YIELD)
+        if not isinstance(running, types.CoroutineType):
+            self._has_returned_value = running is not None
+            return False
+        if may_wait and not self.route.is_async:
+            make_deterministic(execution)
+        return self._resume()
 
     def _resume(self) -> bool:
         """Runs the handler until it waits. False: it has ended."""
-        if not isinstance(self._running, types.CoroutineType):
-            self._has_returned_value = self._running is not None
-            return False
         try:
             self._running.send(None)
             return True
@@ -135,151 +203,93 @@ class Invocation:
             self._has_returned_value = end.value is not None
             return False
 
-    def _check_returned_value(self, handler: Handler) -> None:
-        c = self.c
-        is_unanswered = c.mail and c.mail["kind"] == "call" and not c._answered
-        if is_unanswered and self._has_returned_value and c.failure is None and "query" not in c._now:
+    def _check_returned_value(self) -> None:
+        execution, handler = self.execution, self.route.handler
+        is_unanswered = execution.cause.is_call and not execution.has_answered
+        if self._has_returned_value and is_unanswered and execution.failure is None and not execution.is_query:
             code = getattr(getattr(handler, "__wrapped__", handler), "__code__", None)
-            raise Error((f"{code.co_filename}:{code.co_firstlineno}: " if code else "") + RETURNED_VALUE)
+            raise Error(f"{code.co_filename}:{code.co_firstlineno}: {RETURNED_VALUE}" if code else RETURNED_VALUE)
 
-    def _warn_about_tells(self) -> None:
-        c = self.c
-        kinds = sorted({each["actor"].partition("/")[0] for each in c._mail if "kind" not in each})
-        if kinds and c.request is c._now and not c._lacking:
-            owner = "the kind " + c.actor.partition("/")[0] if c.actor else "a conversation"
-            what = f"ended with a refusal or an uncaught failed wait, which discarded its tells to {', '.join(kinds)}"
-            print(f"warning: a handler of {owner} {what}; catch the failure and return normally", file=sys.stderr)
-
-    def _check_awaits(self, waits: bool) -> None:
-        c = self.c
-        if waits and not c._suspension:
-            frame = self._running.cr_frame
-            raise Error(f"{frame.f_code.co_filename}:{frame.f_lineno}: {NO_ASYNCIO}")
-        if not waits and (c._suspension or c._unawaited):
-            place = next((f"{each}: " for each in c._unawaited.values()), "")
-            advice = "await every c.run(), c.signal(), c.call(), c.sleep(), c.all(), c.first() and c.timeout()"
-            raise Error(f"{place}a wait was never awaited; {advice}, or use c.tell() if no answer is needed")
-
-    def undo(self) -> None:
-        self.c._undo()
-        self.c._suspension = None
-
-    def _refuse(self, why: BaseException) -> None:
-        c = self.c
-        if not c._answered and c._answer("refusal", str(why)):
+    def _refuse(self, why: Refused | CallFailed) -> None:
+        execution, cause = self.execution, self.execution.cause
+        if isinstance(why, CallFailed) and (step := why.abandoned_step or execution.waits.abandoned_step):
+            raise Error(f'the step "{step}" {ABANDONED}') from None
+        self._has_refused = True
+        self._warn_about_tells()
+        execution.undo_turn()
+        if not execution.has_answered and execution.answer("refusal", str(why)):
             return
-        if c.user:
-            c.reply_object("Refusal", {"sentence": str(why)}, **({"to": c.user} if c.actor else {}))
+        if cause.user:
+            reply_object(execution, "Refusal", {"sentence": str(why)}, {"to": cause.user} if cause.actor else {})
         elif not (isinstance(why, CallFailed) and why.cancelled):
             raise Error(NOBODY_TO_TELL) from None
 
-    def _advance(self, request: Json) -> bool:
-        """Moves to the next turn. True: the wait has ended, and the handler continues."""
-        c, suspension = self.c, self.c._suspension
-        if not self._is_checked:
-            self._check_step(self._newest)
+    def _warn_about_tells(self) -> None:
+        turn, actor = self.execution.turn, self.execution.cause.actor
+        kinds = sorted({each["actor"].partition("/")[0] for each in turn.outputs.mail if "kind" not in each})
+        if kinds and not turn.lacking:
+            owner = "the kind " + actor.partition("/")[0] if actor else "a conversation"
+            what = f"ended with a refusal or an uncaught failed wait, which discarded its tells to {', '.join(kinds)}"
+            print(f"warning: a handler of {owner} {what}; catch the failure and return normally", file=sys.stderr)
+
+    @property
+    def is_within_wait(self) -> bool:
+        """The newest turn has only brought one more outcome of a group, and has run no code of the handler."""
+        return self._continues
+
+    def _result_within_wait(self, request: Json) -> Json:
+        suspension = self.execution.waits.suspension
         assert suspension
-        self._newest, self._is_checked = request, request is c._now
-        if not self._continues:
-            c._known_state = json.dumps(c.state)
-            self._earlier_parts.update({at: (part, part.copy()) for at, part in containers(c.state).items()})
-        self._continues = not suspension.take(request)
-        if request is c._now or not self._continues:
-            c._begin(request)
-        if not self._continues:
-            self._cancels, c._suspension = suspension.mail, None
-        return not self._continues
-
-    def _fingerprint(self) -> str:
-        """Of what this turn has asked for, of the contents of its mail, and of its requests."""
-        c = self.c
-        mail = [each for each in c._mail if each.get("kind") not in ("answer", "refusal")]
-        asked = [
-            sorted(name for name in c._asked if not name.startswith("signet:")),
-            [(each.get("kind"), address_of(each), each.get("type")) for each in mail],
-            *(c._suspension.shape() if c._suspension else ()),
-        ]
-        if c._suspension and c._suspension.kind == "ask" and not asked[0]:  # it continues on the newest release
-            return "ask"
-        parts = [asked, [each.get("text", each.get("base64")) for each in mail]]
-        if (
-            c._requests and not c._has_read_settings
-        ):  # a request may hold a secret, which its hash would expose to guessing
-            parts.append(c._requests)
-        return " ".join(hashlib.blake2b(repr(part).encode(), digest_size=6).hexdigest() for part in parts)
-
-    def _check_step(self, then: Json) -> None:
-        """Raises Error if this turn asks for something else than it did then."""
-        c, callee = self.c, then["calls"]
-        if not c._suspension or c._suspension.awaits != callee:
-            if callee != AWAITS_GROUP and "/" not in callee:
-                raise Error(f"where {callee} was asked for, it does something else")
-            did = (
-                "waited for a group, a sleep or a timeout" if callee == AWAITS_GROUP else "called " + callee.lstrip("/")
-            )
-            raise Error(f"it has {did}, and now does not")
-        self._has_lacked_rows |= then.get("lacks_rows", False)
-        cause = "; if a setting has changed, set it back and retry" if c._has_read_settings else ""
-        if self._has_lacked_rows:
-            cause = "; rows that it read were erased"
-        if self._continues == bool(then["fingerprint"]):
-            raise Error("its wait ends at another time" + cause)
-        if then["fingerprint"]:
-            for before, again, sentence in zip(then["fingerprint"].split(), self._fingerprint().split(), DIVERGENCES):
-                if before != again:
-                    raise Error(sentence + cause)
-
-    def _check_earlier_states(self) -> None:
-        if self.c._is_resumable and self.c._suspension and len(self._earlier_parts) > PARTS_CHECKED_EACH_TURN_MAX:
-            return
-        changed = [part for part, before in self._earlier_parts.values() if part != before]
-        if changed and not {id(part) for part in changed} <= containers(self.c.state).keys():
-            raise Error("what c.state gave before an await was written to after it; read c.state again")
+        out: Json = {
+            "journal": {**suspension.journal_fields(), "resumable": True, "continues": True, "fingerprint": ""}
+        }
+        if suspension.mail:
+            out["mail"] = suspension.mail
+        if self.execution.is_moved:
+            out["outside"] = [MOVED]
+        return out
 
     def result(self) -> Json:
-        c, suspension = self.c, self.c._suspension
-        if suspension and self._continues:
-            update = {**self._journal_fields(), "continues": True, "fingerprint": ""}
-            return {"journal": update, **({"mail": suspension.mail} if suspension.mail else {})}
-        if c.state != json.loads(c._state_before):
-            check_stored(c.state, "the state")
-        if not suspension and not c._answered:
-            c._answer(*(("answer", "") if c.failure is None else ("refusal", "This could not be done.")))
-        out = {
-            "send": c._sent,
-            "timers": c._timers,
-            "seal": c._seals,
-            "mail": self._cancels + c._mail,
-            "rows": list(c._changed.values()),
-            "journal": self._journal_update(),
-        }
-        out = {name: value for name, value in out.items() if value}
-        if suspension and c._is_resumable and c.failure is None:
-            c._outside += c._settings.take_new()
+        """Of the live turn, without `outside`."""
+        execution = self.execution
+        turn, suspension = execution.turn, execution.waits.suspension
+        state_text = turn.checked_state_text()
+        if not suspension and not execution.has_answered:
+            if execution.failure is None:
+                execution.answer("answer", "")
+            else:
+                execution.answer("refusal", "This could not be done.")
+        out = turn.outputs.fields()
+        if suspension:
+            out["journal"] = self._suspend(state_text)
+        elif self.turns_seen > 1:  # a refused answer of a person is awaited again
+            out["journal"] = "keep" if self._has_refused and "message" in turn.request else "end"
         # Stored data: a handler that a program of 0.2.0 has suspended stays for a rollback, until another one waits.
-        past = [] if suspension or self.steps_replayed else split_state(c.request)[1]
-        state = json.dumps(join_state(c.state, past))
-        return out if state == json.dumps(c.request.get("state")) else {"state": json.loads(state), **out}
+        wrapped = split_state(turn.request)[1]
+        kept = [] if "journal" in out else wrapped
+        if turn.began_with(state_text) and kept == wrapped:
+            return out
+        return {"state": join_state(json.loads(state_text), kept), **out}
 
-    def query_result(self) -> Json:
-        c = self.c
-        has_replied, out = bool(c._answered), self.result()
-        has_changed_state = c.state != json.loads(c._state_before)
-        if has_changed_state or out.keys() - {"state"} != {"mail"} or len(out["mail"]) != 1:
+    def _suspend(self, state_text: str) -> Json:
+        execution = self.execution
+        assert execution.waits.suspension
+        self._note_state(state_text)
+        update = execution.waits.suspension.journal_fields()
+        update["resumable"] = True
+        update["fingerprint"] = self._fingerprints.take(state_text)
+        update["keeps_state"] = execution.turn.keeps_state
+        if execution.failure is None:
+            if settings := execution.settings.take_new():
+                execution.journal.add_notes(settings)
+            if execution.is_moved and self.turns_seen > 1:
+                execution.journal.add_notes([MOVED])
+        return update
+
+    def _query_result(self) -> Json:
+        has_replied, out = self.execution.has_answered, self.result()
+        if self.execution.turn.has_changed_state() or out.keys() - {"state"} != {"mail"} or len(out["mail"]) != 1:
             raise Error(READ_ONLY)
         if not has_replied:
             raise Error("the query handler ended without a reply; end it with c.reply or c.refuse")
         return {"mail": out["mail"]}
-
-    def _journal_update(self) -> Json | str | None:
-        c = self.c
-        if not (c._suspension or self.steps_replayed):
-            return None
-        if not c._suspension:
-            return "keep" if self._has_refused and "message" in c._now else "end"  # a refused answer is awaited again
-        keeps_state = c._state_before != c._known_state
-        return {**self._journal_fields(), "fingerprint": self._fingerprint(), "keeps_state": keeps_state}
-
-    def _journal_fields(self) -> Json:
-        assert self.c._suspension
-        return {**self.c._suspension.journal_fields(), **({"resumable": True} if self.c._is_resumable else {})}

@@ -1,57 +1,123 @@
-"""The earlier turns of a suspended handler, which come from the node's journal."""
+"""The recorded results of steps, effects and requests, and the earlier turns that bring them."""
 from __future__ import annotations
 
 import json
-from typing import Any
 
-from .protocol import CALL_TIMER, Json, address_of
+from . import limits
+from .errors import Error
+from .idempotency import idempotency_key
+from .protocol import STEP_SENDER, Json, content_size, read_bytes, text_size
 
-SUSPENDED_IN_STATE = (
-    "an earlier release has suspended this handler in its state, and this SDK cannot resume it; "
-    "roll back to that release, and then retry the dead letter"
-)
-
-
-# Stored data: programs of 0.2.0 wrap the state together with the turns of a handler that waits for a call.
-def split_state(request: Json) -> tuple[Any, list[Json]]:
-    """The state, and the turns of a handler that is suspended in it."""
-    state = request.get("state")
-    if isinstance(state, dict) and state.keys() == {"$state", "$past"}:
-        return state["$state"], state["$past"]
-    return state, []
+SDK_PREFIX = "signet:"
 
 
-def join_state(state: Any, past: list[Json]) -> Any:
-    return {"$state": state, "$past": past} if past else state
+class Entry:
+    """One step, effect or request. Invariant: once it has a result, it does not run again, and the result stays."""
+
+    __slots__ = "name", "result", "_request"
+
+    def __init__(self, request: Json, name: str, result: Json | None) -> None:
+        self._request, self.name, self.result = request, name, result
+
+    def key(self) -> str:
+        return idempotency_key(self._request, self.name)
+
+    def answer(self) -> bytes | None:
+        """The result of an effect or a request."""
+        return None if self.result is None else read_bytes(self.result, "answer")
 
 
-def ends_call_in_state(request: Json) -> bool:
-    """Whether the cause is the answer or the deadline for which a handler waits that is suspended in the state."""
-    mail, timer, past = request.get("mail", {}), request.get("timer", {}), split_state(request)[1]
-    if not past:
-        return False
-    if is_answer(request):
-        return (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), address_of(mail))
-    return (timer.get("name"), timer.get("text")) == (CALL_TIMER, past[-1]["calls"])
+class Journal:
+    """The entries of the current turn, and those of the steps that it starts.
+
+    An operation opens its entry, and runs only if that has no result. The node stores the results of effects and requests
+    with their turn, in `outside`, and the outcome of a step as the cause of a later turn.
+    """
+
+    def __init__(self, request: Json) -> None:
+        self.begin_turn(request)
+
+    def begin_turn(self, request: Json) -> None:
+        self._request = request
+        #: For the result of the turn.
+        self.outside: list[Json] = list(request.get("outside", ()))
+        self._results = {each["name"]: each for each in self.outside} if self.outside else {}
+        self._recorded_bytes: int | None = None  # is computed for the first new result
+        #: The names of the effects, requests and queries that the turn has opened.
+        self.opened: set[str] = set()
+        #: The method, URL and body of each request.
+        self.requests: list[list[object]] = []
+        self._steps: dict[int, Entry] = {}
+
+    def find(self, name: str) -> Entry:
+        return Entry(self._request, name, self._results.get(name))
+
+    def open(self, name: str) -> Entry:
+        if name in self.opened:
+            raise Error("two outside calls of one name in one turn: the second would get the answer of the first")
+        self.opened.add(name)
+        return self.find(name)
+
+    def open_request(self, name: str, request: Json) -> Entry:
+        entry = self.open(name)
+        body = {field: request[field] for field in ("text", "base64") if field in request}
+        self.requests.append([request["method"], request["url"], body])
+        return entry
+
+    def open_step(self, index: int, name: str, occurrence: int) -> Entry:
+        """`index` is its place in the wait, and `occurrence` counts the earlier steps of that name there."""
+        entry = self._steps[index] = Entry(self._request, f"{STEP_SENDER}{occurrence}/{name}", None)
+        return entry
+
+    def record(self, entry: Entry, result: Json) -> None:
+        """Raises Error if the result does not fit together with the earlier ones of the turn."""
+        assert entry.result is None and entry.name == result["name"]
+        if self._recorded_bytes is None:
+            self._recorded_bytes = sum(map(_size_of, self.outside))
+        size = self._recorded_bytes + _size_of(result)
+        limits.OUTSIDE_BYTES.check(size)
+        self._recorded_bytes = size
+        entry.result = self._results[entry.name] = result
+        self.outside.append(result)
+
+    def record_outcome(self, mail: Json) -> int:
+        """Takes the outcome of a step from the cause of a turn, and returns the index of that step."""
+        index = int(mail["actor"].removeprefix(STEP_SENDER))
+        if not (entry := self._steps.get(index)):
+            raise Error("it has received the result of a step that it does not run")
+        entry.result = entry.result or mail
+        return index
+
+    def add_notes(self, notes: list[Json]) -> None:
+        """Records what the SDK itself needs for a replay."""
+        assert all(each["name"].startswith(SDK_PREFIX) for each in notes)
+        self.outside += [each for each in notes if each["name"] not in self._results]
+
+    def check_all_opened(self) -> None:
+        """A release must not skip what another one has done outside in this turn."""
+        for made in self._request.get("outside", ()):
+            name = made["name"]
+            if name not in self.opened and not name.startswith(SDK_PREFIX):
+                raise Error(
+                    f'another release has made the outside call "{name}" in this turn, and this one does not ask for it first'
+                )
 
 
-def is_answer(request: Json) -> bool:
-    return request.get("mail", {}).get("kind") in ("answer", "refusal")
+def _size_of(result: Json) -> int:
+    return text_size(result["name"]) + content_size(result, "answer")
 
 
-def read_journal(request: Json) -> list[Json]:
-    return [_read_step(step) for step in request.get("journal", ())]
+def read_past_turns(request: Json) -> list[Json]:
+    """The request of each earlier turn, with what the node's journal says about it."""
+    return list(map(_read_turn, request.get("journal", ())))
 
 
-def _read_step(step: Json) -> Json:
-    """The request of that turn, with what the journal says about it."""
-    then = {
-        **json.loads(step["request"]),
-        "calls": step["awaits"],
-        "fingerprint": step.get("fingerprint", ""),
-        "has_state": step.get("has_state", False),
-        "lacks_rows": step.get("lacks_rows", False),
-    }
-    for known in then.get("ranges", ()):
-        known["rows"] = [row for row in step.get("rows", ()) if known["from"] <= row["key"] < known["before"]]
-    return then
+def _read_turn(recorded: Json) -> Json:
+    turn = json.loads(recorded["request"])
+    turn["awaits"] = recorded["awaits"]
+    turn["fingerprint"] = recorded.get("fingerprint", "")
+    turn["has_state"] = recorded.get("has_state", False)
+    turn["lacks_rows"] = recorded.get("lacks_rows", False)
+    for known in turn.get("ranges", ()):
+        known["rows"] = [row for row in recorded.get("rows", ()) if known["from"] <= row["key"] < known["before"]]
+    return turn

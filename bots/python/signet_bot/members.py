@@ -1,39 +1,49 @@
 """The members of a wait: sleeps, calls, steps and signals. A replay creates the same ones in the same order."""
 from __future__ import annotations
 
-import dataclasses
 import json
-from typing import Any, Callable
+from types import CellType
+from typing import Any, Callable, NamedTuple
 
 from .errors import CallFailed, Error
+from .journal import Entry
 from .protocol import NO_DEADLINE, Json, as_text, read_bytes
 
 
-@dataclasses.dataclass
-class StepFunction:
+class StepFunction(NamedTuple):
     name: str
     function: Callable[[str], Any]
+    variables: list[CellType]  # its copies of the handler's variables
     policy: Json
     place: str
-    key: str = ""  # is set when its wait starts
 
 
-@dataclasses.dataclass(eq=False)
 class Member:
-    """It is a sleep unless it has `mail`, `step` or `signal`."""
+    """It is a sleep unless it has `mail`, `step` or `signal`. The suspension that holds it fills in the outcome."""
 
-    duration_ms: int = NO_DEADLINE
-    mail: Json = dataclasses.field(default_factory=dict)
-    step: StepFunction | None = None
-    signal: str = ""
-    created_at: tuple[Json | None, int] = (None, 0)  # the turn, and the amount of mail that it had
-    due_ms: int = 0
-    has_ended: bool = False
-    answer: Json | None = None
-    failure: CallFailed | None = None  # applies while there is no answer
+    __slots__ = "duration_ms", "mail", "step", "signal", "entry", "due_ms", "has_ended", "received", "failure"
+
+    def __init__(
+        self,
+        duration_ms: int = NO_DEADLINE,
+        mail: Json | None = None,
+        step: StepFunction | None = None,
+        signal: str = "",
+    ) -> None:
+        self.duration_ms, self.mail, self.step, self.signal = duration_ms, mail or {}, step, signal
+        self.entry: Entry | None = None  # of a step that has started
+        self.due_ms = 0
+        self.has_ended = False
+        self.received: Json | None = None  # the answer to a call, or the signal
+        self.failure: CallFailed | None = None  # applies while there is no answer
+
+    @property
+    def answer(self) -> Json | None:
+        return self.entry.result if self.entry else self.received
 
     def succeeded(self) -> bool:
-        return bool(self.answer and self.answer["kind"] == "answer" and self.answer["type"])
+        answer = self.answer
+        return bool(answer and answer["kind"] == "answer" and answer["type"])
 
     def has_definite_outcome(self) -> bool:
         """For a step: it has returned or refused, and was neither stopped nor given up."""
@@ -42,13 +52,13 @@ class Member:
     def result(self) -> Any:
         if not (self.mail or self.step or self.signal):
             return None
-        if not self.answer:
+        if not (answer := self.answer):
             raise self.failure or Error("a call has no result before it is awaited")
-        body, type = read_bytes(self.answer, "text"), self.answer["type"]
+        body, type = read_bytes(answer, "text"), answer["type"]
         text: Any = as_text(body)
         if self.step and type in ("failed", "late"):
             raise CallFailed(f'The step "{self.step.name}" failed: {text}', late=type == "late")
-        if not self.succeeded():
+        if answer["kind"] != "answer" or not type:
             raise CallFailed(text or ("" if self.step else "The answer was erased."))
         if self.step and type == "bytes":
             return body

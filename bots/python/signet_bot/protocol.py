@@ -12,8 +12,6 @@ CALL_TIMER = "signet:call"
 CALLBACK_TIMER = "signet:callback with the SHA-256 "
 PROGRESS_CHARACTERS_MAX = 1024
 HOUR_MS = 3_600_000
-WAITS_MAX = 100
-MEMBERS_MAX = 10_000  # of c.all, which starts them over several turns
 NO_DEADLINE = 2**53 - 1
 # The senders of the answers with which steps and signals resume a handler.
 STEP_SENDER, SIGNAL_SENDER = "signet:step/", "signet:signal/"
@@ -42,11 +40,27 @@ def write_bytes(value: str | bytes, text_field: str) -> Json:
         ) from None
 
 
+def content_size(fields: Json, text_field: str = "text") -> int:
+    """The length of read_bytes()."""
+    if "base64" in fields:
+        return len(fields["base64"]) * 3 // 4
+    return text_size(fields.get(text_field, ""))
+
+
+def text_size(text: str) -> int:
+    return len(text) if text.isascii() else len(text.encode())
+
+
 def as_text(body: bytes) -> str | bytes:
     try:
         return body.decode()
     except UnicodeDecodeError:
         return body
+
+
+def is_answer(mail: Json) -> bool:
+    """Whether it is a reply to a call, or a refusal."""
+    return mail.get("kind") in ("answer", "refusal")
 
 
 def address_of(mail: Json) -> str:

@@ -2,23 +2,25 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
+import ctypes
 import functools
+import itertools
 import json
 import os
 import re
 import stat
 import sys
 import threading
-import traceback
-from typing import TYPE_CHECKING, BinaryIO, Callable, Iterable, Iterator
+from typing import BinaryIO, Callable, Iterator
 
 from .checkpoint_socket import checkpoint_socket
 from .protocol import Json
 from .row_socket import row_socket
-from .step_threads import StepThreads
-
-if TYPE_CHECKING:
-    from .bot import Bot
+from .runner import Runner
+from .step_server import StepServer
+from .threads import run_or_exit
+from .witness import witness
 
 # The stack of a thread counts fully towards the memory limit, and the default is 8 MiB.
 THREAD_STACK_BYTES = 2 * 1024 * 1024
@@ -44,87 +46,71 @@ def prepare_script(source: bytes) -> None:
         claim_output()
 
 
-def serve(bot: Bot) -> None:
-    is_description = sys.argv[1:] == ["--describe"]
-    if sys.stdin.isatty() and not is_description:
-        sys.exit(
-            f"{bot.manifest['name']} is a bot for Signet: a node starts it. --describe shows what it says of itself."
-        )
-    results, writing, flush_log = claim_output(), threading.Lock(), _make_log_flusher()
-    turn = bot._witness if sys.argv[1:2] == ["--witness"] and sys.argv[2:] != ["0"] else bot.turn
+class ResultWriter:
+    """Any thread may write. What was printed before a result reaches the log first."""
 
-    def write(value: object) -> None:
-        line = json.dumps(value).encode() + b"\n"
-        flush_log()
-        with writing:
-            results.write(line)
-            results.flush()
+    def __init__(self) -> None:
+        self._results, self._lock = claim_output(), threading.Lock()
+        self._flush_c_streams = ctypes.PyDLL(None).fflush
+        self._encode = json.JSONEncoder().encode
+
+    def end_open_line(self) -> None:
+        """An import may have left one."""
+        if stat.S_ISSOCK(os.fstat(self._results.fileno()).st_mode):  # a node reads it
+            self._results.write(b"\n")
+        self._flush_log()
+
+    def write(self, result: Json) -> None:
+        line = (self._encode(result) + "\n").encode()
+        self._flush_log()
+        with self._lock:
+            self._results.write(line)
+            self._results.flush()
+
+    def _flush_log(self) -> None:
+        """Python buffers incomplete lines, and the C library buffers everything that an extension prints."""
+        for stream in sys.__stdout__, sys.__stderr__:
+            if stream and not stream.closed:
+                stream.flush()
+        self._flush_c_streams(None)
+
+
+def serve(manifest: Json, runner: Runner) -> None:
+    if sys.argv[1:] == ["--describe"]:
+        return ResultWriter().write(manifest)
+    if sys.stdin.isatty():
+        sys.exit(f"{manifest['name']} is a bot for Signet: a node starts it. --describe shows what it says of itself.")
+    writer = ResultWriter()
+    is_witnessed = sys.argv[1:2] == ["--witness"] and sys.argv[2:] != ["0"]
 
     def handle(request: Json) -> None:
-        write(result := turn(request))
+        result = witness(runner.turn, request) if is_witnessed else runner.turn(request)
+        writer.write(result)
         if result.get("error") == "MemoryError":  # only the end of the process frees what was leaked
             sys.exit("no memory is left: this process ends, for another to begin")
 
-    if is_description:
-        return write(bot.describe())
-    if stat.S_ISSOCK(os.fstat(results.fileno()).st_mode):  # a node reads it, and an import may have left a line open
-        results.write(b"\n")
-    flush_log()
+    writer.end_open_line()
     row_socket.open()
     checkpoint_socket.open()
-    requests = _serve_steps(bot, os.fdopen(os.dup(0), "rb"), StepThreads(write))
+    requests = map(json.loads, map(bytes.decode, os.fdopen(os.dup(0), "rb")))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
     threading.stack_size(THREAD_STACK_BYTES)
-    if (parallel := bot.manifest.get("parallel", 1)) > 1:
-        return _handle_in_threads(handle, requests, parallel)
-    for request in requests:
-        handle(request)
+    parallel = manifest.get("parallel", 1)
+    with _in_threads(handle, parallel) if parallel > 1 else contextlib.nullcontext(handle) as start_turn:
+        for request in requests:
+            if "step" in request or "stop" in request:  # the node uses this process for steps
+                return StepServer(runner, itertools.chain([request], requests), start_turn, writer.write).serve()
+            start_turn(request)
 
 
-def _serve_steps(bot: Bot, lines: Iterable[bytes], threads: StepThreads) -> Iterator[Json]:
-    """Gives the other requests. Steps are prepared in order, because each one may rely on the replay for the one before."""
-    for request in map(json.loads, lines):
-        if "stop" in request:
-            threads.stop(request["id"])
-        elif "step" in request:
-            threads.start(request["id"], bot._prepare_step(request))
-        else:
-            yield request
-
-
-def _handle_in_threads(handle: Callable[[Json], None], requests: Iterable[Json], count: int) -> None:
+@contextlib.contextmanager
+def _in_threads(handle: Callable[[Json], None], count: int) -> Iterator[Callable[[Json], None]]:
     import concurrent.futures  # most bots do not need to pay for this import
 
-    def handle_or_exit(request: Json) -> None:
-        try:
-            handle(request)
-        except BaseException as why:  # the main thread is blocked in a read, so the process must end from here
-            try:
-                print(why if isinstance(why, SystemExit) else traceback.format_exc(), file=sys.stderr, flush=True)
-            finally:
-                os._exit(1)
+    def submit(request: Json) -> None:
+        with contextlib.suppress(RuntimeError):  # no memory for another thread: the turn waits for one that exists
+            pool.submit(functools.partial(contextvars.copy_context().run, run_or_exit, handle, request))
 
     with concurrent.futures.ThreadPoolExecutor(count) as pool:
         pool.submit(int).result()  # without any thread, the process fails here
-        for request in requests:
-            with contextlib.suppress(RuntimeError):  # no memory for another thread: the turn waits for one that exists
-                pool.submit(handle_or_exit, request)
-
-
-def _make_log_flusher() -> Callable[[], None]:
-    """Python buffers incomplete lines, and the C library buffers everything that an extension prints."""
-    try:
-        import ctypes
-
-        flush_c_streams = ctypes.PyDLL(None).fflush
-    except (ImportError, OSError, AttributeError):
-        flush_c_streams = None
-
-    def flush() -> None:
-        for stream in (sys.__stdout__, sys.__stderr__):
-            if stream and not stream.closed:
-                stream.flush()
-        if flush_c_streams:
-            flush_c_streams(None)
-
-    return flush
+        yield submit

@@ -21,12 +21,33 @@ def check_takes_key(function: Callable[..., Any]) -> None:
             raise Error(f"{place_of_caller()}: the function of a step takes one argument, its idempotency key")
 
 
-def bind_variables(function: Callable[[str], Any]) -> Callable[[str], Any]:
+def bind_variables(function: Callable[[str], Any]) -> tuple[Callable[[str], Any], list[CellType]]:
     """Gives a closure, and the local functions that it uses, the values that the handler's variables have now.
 
     Otherwise all steps from one loop would see its last value. Decorators and functools.partial are followed.
+    The second result holds the closure's copies of these variables.
     """
-    return _Binder(_variables_of_handler()).bind(function) if _parts_of(function) else function
+    if not _parts_of(function):
+        return function, []
+    binder = _Binder(_variables_of_handler())
+    return binder.bind(function), binder.variables
+
+
+class VariableSnapshot:
+    """Notices the changes of a step's variables that can be found in constant time."""
+
+    def __init__(self, variables: list[CellType]) -> None:
+        self._values = [(cell, value, _length_of(value)) for cell in variables for value in _parts_of(cell)]
+
+    def was_assigned(self) -> bool:
+        return any(not any(each is value for each in _parts_of(cell)) for cell, value, _ in self._values)
+
+    def was_resized(self) -> bool:
+        return any(_length_of(value) != length for _, value, length in self._values)
+
+
+def _length_of(value: Any) -> int:
+    return len(value) if type(value) in (list, dict, set, bytearray) else 0
 
 
 def _variables_of_handler() -> set[Variable]:
@@ -64,6 +85,7 @@ class _Binder:
     """Copies only what leads to a variable of the handler, so that the variables of a decorator stay shared."""
 
     def __init__(self, names: set[Variable]) -> None:
+        self.variables: list[CellType] = []
         self._names = names
         self._copies: dict[int, Any] = {}
 
@@ -103,4 +125,5 @@ class _Binder:
         if id(cell) not in self._copies and _parts_of(cell):
             copy = self._copies[id(cell)] = CellType()
             copy.cell_contents = self.bind(cell.cell_contents)
+            self.variables.append(copy)
         return self._copies.get(id(cell), cell)

@@ -1,133 +1,127 @@
-"""The first layer of a context: the inputs of a turn, and the outputs that it has collected."""
+"""One turn of a handler: its inputs, what it has done so far, and why it cannot continue."""
 from __future__ import annotations
 
 import json
 import random
-from typing import Any, NoReturn
+from typing import Any, Callable, NoReturn
 
-from .errors import Error, Lacking, Refused
-from .journal import split_state
-from .protocol import Json, read_bytes
-from .recorded_settings import RecordedSettings
+from . import limits
+from .errors import Lacking, place_of_caller
+from .outputs import Outputs
+from .protocol import Json, text_size
 from .row_socket import row_socket
-from .tables import Table, decode_key
+from .values import check_stored, compact_json
+from .wrapped_state import split_state
+
+
+def _dump(state: Any) -> str:
+    return "null" if state is None else json.dumps(state)
+
+
+def _load(text: str) -> Any:
+    return None if text == "null" else json.loads(text)
 
 
 class Turn:
-    def __init__(self, request: Json, name: str = "", now: Json | None = None) -> None:
-        """`request` is the first turn of the invocation, and `now` the one that the node has asked for."""
-        self._name, self._now = name, now or request
-        self._answered: Json | None = None  # the turn that has answered the call
-        self._known_state: str | None = None  # as JSON: how the step before has left it
-        self._has_read_settings = False
-        self._settings = RecordedSettings()
-        self.message: Any = request.get("message")
-        self.timer: Any = request.get("timer")
-        self.mail: Any = request.get("mail")
-        #: {"message": its link, "seal": what anybody can check}
-        self.sealed: Any = request.get("sealed")
-        self.bot: str = request["bot"]
-        self.actor: Any = request.get("actor")
-        #: In an actor, the person for whom it works, and in a query, the person who asks. None if there is none.
-        self.user: Any = (self.mail or {}).get("about") if self.actor or "query" in request else request["user"]
-        self.key = decode_key(self.actor.partition("/")[2]) if self.actor else request["user"]
-        #: In the handler of on_dead_letter: the error of the last attempt.
-        self.failure: str | None = self._now.get("given_up")
-        self._begin(request)
+    """Invariant: a turn that is not live, or that is `lacking`, runs no effect and reads nothing from the node."""
 
-    def _take_message(self, request: Json) -> None:
-        """The answer of the person replaces the cause."""
-        self.message, self.timer, self.sealed = request["message"], None, None
-
-    def _begin(self, request: Json) -> None:
+    def __init__(self, request: Json, is_live: bool, known_state: str | None, cancellations: list[Json]) -> None:
+        """`known_state` is the state that the previous turn has left, as JSON. The journal omits a state that equals it."""
         self.request = request
-        #: When this turn began, in ms since 1970.
-        self.now_ms: int = request["now_ms"]
-        self._random: Any = None
-        self._outside: list[Json] = list(request.get("outside", []))
-        self._results = {each["name"]: each for each in self._outside}
-        self._recorded_bytes: int | None = None  # is computed for the first new effect
-        self._asked: set[str] = set()
-        self._requests: list[Any] = []
-        self._is_in_effect = self._has_read_rows = False
-        self._failed_outside: tuple[str, BaseException] | None = None  # the name of the effect, and its exception
-        self._final_error: str | None = None  # the turn gets no further attempt
-        self._lacking: Json | None = None
-        has_state = request.get("has_state", True)
-        self._state_before = json.dumps(split_state(request)[0]) if has_state else self._known_state or "null"
-        self._undo()
+        #: The node waits for its result. Otherwise it is being replayed, or is over.
+        self.is_live = is_live
+        self._initial_state = (
+            _dump(split_state(request)[0]) if request.get("has_state", True) else known_state or "null"
+        )
+        #: A replay needs the state of this request.
+        self.keeps_state = self._initial_state != known_state
+        self.state = _load(self._initial_state)
+        self.outputs = Outputs(cancellations)
+        self.random: Any = None  # c.random, once it is used
+        self.has_read_rows = self.is_in_effect = self.is_in_step = False
+        #: The result that asks the node for what the turn needs.
+        self.lacking: Json | None = None
+        #: The turn fails with it and gets no further attempt, whatever the handler catches.
+        self.final_error: str | None = None
+        self.failed_effect: tuple[str, BaseException] | None = None
 
-    def _undo(self) -> None:
-        #: Any JSON value of at most 64 KiB. None: nothing is stored.
-        self.state = json.loads(self._state_before)
-        self._sent: list[Json] = []
-        self._timers: list[Json] = []
-        self._seals: list[int] = []
-        self._mail: list[Json] = []
-        self._changed: dict[str, Json] = {}
-        if self._answered is self.request:
-            self._answered = None
+    def undo(self) -> None:
+        self.state = _load(self._initial_state)
+        self.outputs = Outputs(self.outputs.cancellations)
 
-    def _summarise_changes(self) -> tuple[Any, ...]:
-        """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
-        counts = len(self._sent), len(self._timers), len(self._seals), len(self._mail)
-        drawn = self._random.getstate() if type(self._random) is random.Random else None
-        return repr(self.state), dict(self._changed), counts, drawn
+    def finish(self) -> None:
+        self.is_live = False
 
-    @property
-    def random(self) -> Any:
-        """A random.Random that gives the same numbers when the turn runs again."""
-        self._random = self._random or random.Random(self.request["seed"])
-        return self._random
+    def start_steps(self) -> None:
+        """From now on, only the functions of steps use the context."""
+        assert not self.is_live
+        self.is_in_effect = self.is_in_step = True
 
-    @random.setter
-    def random(self, source: Any) -> None:
-        self._random = source
+    def abandon(self) -> None:
+        """What the handler does from now on does not count, and does not change a result that was built."""
+        self.outputs = Outputs([])
+        self.is_live, self.lacking = False, {"begin": True}
 
-    @property
-    def body(self) -> bytes:
-        return read_bytes(self.message or self.timer or self.mail or {}, "text")
-
-    @property
-    def text(self) -> str:
-        """The text of the message or mail, or the payload of the timer. Bytes that are not UTF-8 are refused."""
+    def run_effect(self, name: str, call: Callable[[str], Any], key: str) -> Any:
+        assert self.is_live and not self.lacking and not self.is_in_effect
+        self.is_in_effect = True
         try:
-            return self.body.decode()
-        except UnicodeDecodeError:
-            self.refuse("What you have sent is no text.")
+            return call(key)
+        except BaseException as why:
+            self.failed_effect = name, why
+            raise
+        finally:
+            self.is_in_effect = False
 
-    def header(self, name: str) -> str:
-        """An HTTP header that a hook has passed on with the request, or else an empty text."""
-        return (self.mail or {}).get("headers", {}).get(name.lower(), "")
+    def checkpoint(self, make_durable: Callable[[], bool]) -> None:
+        self.lacking = {"begin": True}  # the turn must not continue, even if the handler catches an error from here
+        if not make_durable():
+            raise Lacking()
+        self.lacking = None
 
-    def table(self, name: str) -> Table:
-        return Table(self, name)
+    def state_text(self) -> str:
+        return _dump(self.state)
 
-    def config(self, name: str, usual: Any = None) -> Any:
-        """What `signet bot config` has set."""
-        self._has_read_settings = True
-        config = self._now.get("config", {})
-        value = config.get(name) if self._is_in_effect else self._settings.read(config, name)
-        if value is not None or usual is not None:
-            return usual if value is None else value
-        if name not in config:
-            raise Error(f"a setting is missing: signet bot config {self._name} {name}=VALUE")
-        return config[name]
+    def has_changed_state(self) -> bool:
+        return self.state != _load(self._initial_state)
 
-    def refuse(self, sentence: str) -> NoReturn:
-        """Ends the handler. Nothing that it did in this turn counts, and the sender is told. This is not a failure."""
-        raise Refused(sentence)
+    def checked_state_text(self) -> str:
+        """Raises Error if the node cannot store the state."""
+        if not self.has_changed_state():
+            return self.state_text()
+        check_stored(self.state, "the state")
+        text = self.state_text()
+        if len(text) > limits.STATE_BYTES.most:  # the stored form is never longer
+            limits.STATE_BYTES.check(text_size(compact_json(self.state)))
+        return text
 
-    def validate(self, holds: Any, sentence: str) -> None:
-        if isinstance(holds, str) and isinstance(sentence, bool):
-            raise Error("c.validate takes the condition first, and then the sentence")
-        if not holds:
-            self.refuse(sentence)
+    def began_with(self, state_text: str) -> bool:
+        return state_text == self._initial_state
 
-    def _read_rows(self, wanted: Json) -> Json:
-        is_current = self.request is self._now and not self._lacking
-        return (is_current and row_socket.read(self.request, wanted)) or self._ask_node(read=wanted)
+    def summarise_changes(self) -> tuple[Any, ...]:
+        """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
+        drawn = self.random.getstate() if type(self.random) is random.Random else None
+        return repr(self.state), self.outputs.revision, drawn
 
-    def _ask_node(self, **what: Any) -> NoReturn:
-        self._lacking = self._lacking or what
+    def read_range(self, start: str, before: str, rows_max: int) -> Json:
+        """A range of stored rows that includes the key `start`."""
+        self.has_read_rows = True
+        ranges = self.request.get("ranges", ())
+        for known in ranges:
+            if known["from"] <= start < known["before"]:
+                return known
+        limits.READS.check(len(ranges) + 1)
+        limits.KEY_BYTES.check(max(text_size(start), text_size(before)) - 1)  # a bound may have one more byte
+        wanted = {"from": start, "before": before, "max": rows_max}
+        if self.is_live and not self.lacking and (found := row_socket.read(self.request, wanted)):
+            return found
+        self.ask_node(read=wanted)
+
+    def ask_node(self, **what: Any) -> NoReturn:
+        self.lacking = self.lacking or what
+        raise Lacking()
+
+    def fail_finally(self, reason: str) -> NoReturn:
+        """For a mistake that another attempt would meet again, after repeating an effect."""
+        self.final_error = self.final_error or f"{place_of_caller()}: {reason}"
         raise Lacking()

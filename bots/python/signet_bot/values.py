@@ -8,9 +8,12 @@ from typing import Any
 
 from .errors import Error
 
+#: The form in which the node stores and measures a value.
+compact_json = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
+
 
 def copy_value(value: Any) -> Any:
-    return json.loads(json.dumps(value, allow_nan=False))
+    return json.loads(json.dumps(value))
 
 
 def check_value(value: Any, where: str, limits_numbers: bool) -> None:

@@ -2,68 +2,62 @@
 from __future__ import annotations
 
 import itertools
-from typing import TYPE_CHECKING, Any, Generator, Iterable, Iterator
+from typing import Any, Generator, Iterable, Iterator
 
-from .errors import CallFailed, Error, place_of_caller
+from .errors import Error, FinalError, place_of_caller
+from .execution import Execution
+from .limits import KEY_BYTES, MEMBERS_MAX, WAITS_MAX
 from .members import Member
-from .protocol import MEMBERS_MAX, WAITS_MAX, Json, read_bytes
-from .steps import CONTEXT_IN_STEP
+from .messages import mail_address
+from .outputs import check_mail
+from .protocol import Json, content_size
 from .suspension import OpenQuestion, Suspension
-from .tables import Table
+from .tables import Table, keys_of
 
-if TYPE_CHECKING:
-    from .context import Context
-
-AWAITS_WHILE_CLOSING_MAX = 1_000
-PAGE_TELLS_MAX, PAGE_BYTES_MAX, KEY_BYTES_MAX = 200, 192 * 1024, 250
+CONTEXT_IN_STEP = "a step cannot change the context, read tables or wait; return a result, or refuse with CallFailed"
+PAGE_TELLS_MAX, PAGE_BYTES_MAX = 200, 192 * 1024
 
 
 class Wait:
     """It starts nothing until it is awaited, alone or as a part of another wait, and it is awaited exactly once."""
 
-    def __init__(self, c: Context) -> None:
-        if c._is_in_effect and "step" in c._now:
-            c._fail_finally(CONTEXT_IN_STEP)
-        self._c = c
-        c._unawaited[self] = place_of_caller()
+    def __init__(self, execution: Execution, place: str = "") -> None:
+        if execution.turn.is_in_step:
+            execution.turn.fail_finally(CONTEXT_IN_STEP)
+        self._execution = execution
+        execution.waits.add(self, place or place_of_caller())
 
     def __await__(self) -> Generator[None, None, Any]:
-        if self._c._awaits_while_closing is not None:
-            self._c._awaits_while_closing += 1
-            if self._c._awaits_while_closing > AWAITS_WHILE_CLOSING_MAX:
-                yield  # the handler catches even GeneratorExit in a loop, and only suspending it ends that
+        waits = self._execution.waits
+        if waits.is_closing:
+            if waits.count_await_while_closing():
+                yield  # only suspending the handler ends its loop
             raise GeneratorExit  # a retry loop would catch an Exception, and never end
         self._use()
-        suspension = self._suspension()
+        suspension = self._make_suspension()
         if suspension.members:
-            self._c._suspend(suspension)
+            self._execution.suspend(suspension, self._mail_position())
             yield
-        self._c._abandoned_step = None
-        try:
-            return suspension.result()
-        except CallFailed as failure:
-            if self._c._has_failed_wait:
-                self._c._abandoned_step = failure._abandoned_step = suspension.unfinished_step()
-            self._c._has_failed_wait = True
-            raise
+        return waits.result_of(suspension)
 
     def _use(self) -> None:
-        if self not in self._c._unawaited:
-            raise Error("a step, a signal, a call, a sleep or a group is awaited at most once")
-        del self._c._unawaited[self]
+        self._execution.waits.use(self)
 
-    def _suspension(self) -> Suspension:
+    def _make_suspension(self) -> Suspension:
         raise NotImplementedError
+
+    def _mail_position(self) -> int | None:
+        return None
 
 
 class Single(Wait):
     """A wait that can be a member of a group."""
 
-    def __init__(self, c: Context, member: Member) -> None:
-        super().__init__(c)
+    def __init__(self, execution: Execution, member: Member, place: str = "") -> None:
+        super().__init__(execution, place)
         self._member = member
 
-    def _suspension(self) -> Suspension:
+    def _make_suspension(self) -> Suspension:
         return Suspension("one", [self._member])
 
 
@@ -78,79 +72,95 @@ class Call(Single):
         return self._member.result()
 
 
+class ActorCall(Call):
+    def __init__(self, execution: Execution, mail: Json, within_ms: int) -> None:
+        check_mail(mail)
+        super().__init__(execution, Member(within_ms, mail))
+        self._created_in, self._earlier_mail = execution.turn, len(execution.turn.outputs.mail)
+
+    def _mail_position(self) -> int | None:
+        """It precedes the tells that the handler has made between c.call() and the await. Fingerprints record this order."""
+        return self._earlier_mail if self._created_in is self._execution.turn else None
+
+
 class Group(Wait):
-    def __init__(self, c: Context, kind: str, waits: tuple[Any, ...]) -> None:
+    def __init__(self, execution: Execution, kind: str, waits: tuple[Any, ...]) -> None:
         members = list(waits[0] if len(waits) == 1 and hasattr(waits[0], "__iter__") else waits)
         if not all(isinstance(each, Single) for each in members):
             raise Error(f"c.{kind}: a group holds only calls, steps, signals and sleeps")
-        if len(members) > (limit := MEMBERS_MAX if kind == "all" else WAITS_MAX):
-            raise Error(f"c.{kind} has more than {limit} waits")
         if kind == "first" and not members:
             raise Error("c.first needs at least one call or sleep")
-        for each in members:
+        for each in members:  # also beyond the limit, so that a handler which catches that error can end
             each._use()
-        super().__init__(c)
+        if len(members) > (limit := MEMBERS_MAX if kind == "all" else WAITS_MAX):
+            raise FinalError(f"c.{kind} has more than {limit} waits; await several groups in turn")
+        super().__init__(execution)
         self._kind, self._members = kind, [each._member for each in members]
 
-    def _suspension(self) -> Suspension:
+    def _make_suspension(self) -> Suspension:
         return Suspension(self._kind, self._members)
 
 
 class Timeout(Wait):
-    def __init__(self, c: Context, wait: Wait, duration_ms: int) -> None:
+    def __init__(self, execution: Execution, wait: Wait, duration_ms: int) -> None:
         if not isinstance(wait, Wait):
             raise Error("c.timeout takes a wait, such as the value of c.call or c.all, without await")
         wait._use()
-        super().__init__(c)
+        super().__init__(execution)
         self._wait, self._duration_ms = wait, duration_ms
 
-    def _suspension(self) -> Suspension:
-        suspension = self._wait._suspension()
-        suspension.timeouts_ms.append(self._c.now_ms + self._duration_ms)
+    def _make_suspension(self) -> Suspension:
+        suspension = self._wait._make_suspension()
+        suspension.add_timeout(self._execution.turn.request["now_ms"] + self._duration_ms)
         return suspension
 
 
 class Question(Wait):
     """It need not be awaited. The person's answer then goes to its own handler."""
 
-    def __init__(self, c: Context, type: str) -> None:
-        self._c, self._type, self._is_used = c, type, False
+    def __init__(self, execution: Execution, type: str) -> None:
+        self._execution, self._type, self._is_used = execution, type, False
 
     def _use(self) -> None:
         if self._is_used:
             raise Error("a question is awaited at most once")
         self._is_used = True
 
-    def _suspension(self) -> Suspension:
-        return OpenQuestion(self._c, self._type)
+    def _make_suspension(self) -> Suspension:
+        return OpenQuestion(self._execution.cause, self._type)
 
 
 class Tells(Wait):
     """Sends a tell to any number of actors, with one page of them in each turn."""
 
-    def __init__(self, c: Context, kind: str, keys: Iterable[Any] | Table, content: Json) -> None:
+    def __init__(self, execution: Execution, kind: str, keys: Iterable[Any] | Table, content: Json) -> None:
         if isinstance(keys, (str, bytes, set, frozenset)):
             raise Error("c.tell_many takes a list of keys or a table; sort a set, because its order can change")
-        self._page_size = max(
-            1, min(PAGE_TELLS_MAX, PAGE_BYTES_MAX // (len(read_bytes(content, "text")) + KEY_BYTES_MAX))
-        )
-        addresses = (
-            c._address(kind, key) for key in (keys._keys(self._page_size) if isinstance(keys, Table) else keys)
-        )
-        # An invalid key in a list fails here, before anybody is told.
-        self._addresses: Iterator[Json] = addresses if isinstance(keys, Table) else iter(list(addresses))
+        tells_that_fit = PAGE_BYTES_MAX // (content_size(content) + KEY_BYTES.most)
+        self._page_size = max(1, min(PAGE_TELLS_MAX, tells_that_fit))
         self._content = content
-        super().__init__(c)
+        self._addresses: Iterator[Json]
+        if isinstance(keys, Table):
+            self._addresses = (mail_address(execution, kind, key) for key in keys_of(keys, self._page_size))
+        else:  # an invalid key in a list fails here, before anybody is told
+            self._addresses = iter([mail_address(execution, kind, key) for key in keys])
+        super().__init__(execution)
 
     def __await__(self) -> Generator[None, None, None]:
-        c = self._c
+        execution = self._execution
         self._use()
-        c._is_resumable = True
-        if c._mail or c._changed or c._has_read_rows:  # a page may not fit this turn
-            yield from c.sleep(0).__await__()
+        execution.settings.start_recording()
+        turn = execution.turn
+        if turn.outputs.mail or turn.outputs.rows or turn.has_read_rows:  # a page may not fit this turn
+            yield from self._end_turn()
         while page := list(itertools.islice(self._addresses, self._page_size)):
-            c._mail += [{**address, **self._content} for address in page]
-            yield from c.sleep(0).__await__()
+            if not execution.turn.outputs.can_post(len(page)):  # the turn cancels the calls of the last wait
+                yield from self._end_turn()
+            execution.turn.outputs.post([{**address, **self._content} for address in page])
+            yield from self._end_turn()
 
-    def _suspension(self) -> Suspension:
+    def _end_turn(self) -> Generator[None, None, None]:
+        return Single(self._execution, Member(0)).__await__()
+
+    def _make_suspension(self) -> Suspension:
         raise Error("c.tell_many cannot have a timeout")

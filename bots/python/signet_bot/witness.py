@@ -21,7 +21,7 @@ def witness(turn: Callable[[Json], Json], request: Json) -> Json:
         if event == "c_call" and (advice := _advice_for(function)):
             callers = [each for each, _ in traceback.walk_stack(frame)]
             if not any(_module_of(each) == "logging" or each.f_code.co_name == "effect" for each in callers):
-                own = next((each for each in callers if _module_of(each) not in sys.stdlib_module_names), frame)
+                own = next(filter(_is_own_code, callers), frame)
                 findings.append(f"{advice}; who asks: {own.f_code.co_filename}:{own.f_lineno}")
 
     before = sys.getprofile()
@@ -33,6 +33,10 @@ def witness(turn: Callable[[Json], Json], request: Json) -> Json:
     return {"id": request["id"], "error": "it is not deterministic", "trace": findings[0]} if findings else result
 
 
+def _is_own_code(frame: types.FrameType) -> bool:
+    return _module_of(frame) not in sys.stdlib_module_names and frame.f_globals.get("__package__") != __package__
+
+
 def _module_of(frame: types.FrameType) -> str | None:
     return frame.f_globals.get("__name__")
 
@@ -42,6 +46,6 @@ def _advice_for(function: Any) -> str | None:
     owner, name = getattr(function, "__self__", None), function.__name__
     if getattr(owner, "__name__", "") in ("time", "datetime", "date") and re.fullmatch(CLOCK_FUNCTIONS, name):
         return "it asks the system clock: use c.now_ms"
-    if owner is getattr(random.random, "__self__") or name in ("urandom", "getrandom"):
+    if owner is getattr(random, "_inst") or name in ("urandom", "getrandom"):
         return "it asks a source of randomness: use c.random"
     return None

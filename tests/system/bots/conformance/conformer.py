@@ -7,6 +7,8 @@
     log TEXT, print TEXT                    write a line to the bot's log; print also does so in every replay
     catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
     in_effect STEP                          takes a step that does not wait inside an effect
+    uuid, random, clock, entropy            the language's ordinary UUID, random number and time in ms, and 16 bytes of entropy
+    unstable, echo                          a text that is different in every run; `last`
     unstable_http                           posts a body that is different in every run
     tell_last KEY                           has box/KEY append `last` to its state
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
@@ -19,6 +21,10 @@ import itertools
 import json
 import os
 import pathlib
+import random
+import secrets
+import time
+import uuid
 
 import signet_bot
 from conformer_workflow import WorkflowSteps, describe
@@ -211,6 +217,24 @@ class Script(WorkflowSteps):
 
     def do_draw(self, _):
         return self.c.random.getrandbits(64)
+
+    def do_uuid(self, _):
+        return str(uuid.uuid4())
+
+    def do_random(self, _):
+        return str(random.random())
+
+    def do_clock(self, _):
+        return str(time.time_ns() // 1_000_000)
+
+    def do_entropy(self, _):
+        return secrets.token_hex(16)
+
+    def do_unstable(self, _):
+        return f"{os.getpid()} {next(RUNS)}"
+
+    def do_echo(self, text):
+        return text
 
     def do_http(self, name, method, path, body, headers=None):
         answer = self.c.http(name, self.c.config("service") + path, method, headers, body)

@@ -15,6 +15,7 @@ from tests.system.bots.conformance.client_rules import ClientRules
 from tests.system.bots.conformance.clock_rules import ClockRules
 from tests.system.bots.conformance.cpp_rules import CppRules, VerificationRules
 from tests.system.bots.conformance.delivery_rules import DeliveryRules
+from tests.system.bots.conformance.determinism_rules import DeterminismRules
 from tests.system.bots.conformance.effect_rules import EffectRules
 from tests.system.bots.conformance.environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
 from tests.system.bots.conformance.erasure_rules import ErasureRules
@@ -31,7 +32,9 @@ from tests.system.bots.conformance.typescript_environments import TypeScriptNode
 from tests.system.bots.conformance.wait_rules import WaitRules
 
 
-class WorkflowRules(WaitRules, CancelRules, DeliveryRules, QueryRules, AskRules, StepRules, SignalRules, FanOutRules):
+class WorkflowRules(
+    WaitRules, CancelRules, DeliveryRules, QueryRules, AskRules, StepRules, SignalRules, FanOutRules, DeterminismRules
+):
     pass
 
 

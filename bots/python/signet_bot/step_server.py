@@ -1,0 +1,117 @@
+"""Serves the requests of a process that runs steps.
+
+Handing a step to another thread costs more than a short step and its turn together. So the thread that reads the requests
+runs a step itself if the last step from the same line was quick. If it then does not return, the main thread lets another
+thread read.
+"""
+from __future__ import annotations
+
+import functools
+import threading
+import time
+from typing import Callable, Iterator
+
+from .failures import describe
+from .protocol import Json
+from .runner import Runner
+from .steps import Attempt
+from .threads import GrowingPool
+
+QUICK_FUNCTION_S = 0.0002
+#: A step and its turn delay the other requests by at most twice this time.
+WATCH_INTERVAL_S = 0.005
+
+
+class StepServer:
+    """Invariant: one thread reads, so steps are prepared in order. Each may rely on the replay for the one before."""
+
+    def __init__(
+        self,
+        runner: Runner,
+        requests: Iterator[Json],
+        start_turn: Callable[[Json], None],
+        write: Callable[[Json], None],
+    ) -> None:
+        self._runner, self._requests, self._start_turn, self._write = runner, requests, start_turn, write
+        self._threads = GrowingPool()
+        self._running: dict[int, Attempt] = {}
+        self._quick_places: set[str] = set()
+        # The step that the reading thread runs. Whoever removes it decides which thread reads next.
+        self._inline: dict[int, Attempt] = {}
+        self._inline_count = 0
+        self._should_watch = threading.Event()
+        self._has_input_ended = False
+
+    def serve(self) -> None:
+        """Returns at the end of the input."""
+        self._threads.submit(self._read)
+        while not self._has_input_ended:
+            self._should_watch.wait()
+            count, ids = self._inline_count, list(self._inline)
+            time.sleep(WATCH_INTERVAL_S)
+            if ids and (stuck := self._inline.pop(ids[0], None)):
+                self._quick_places.discard(stuck.step.place)
+                self._threads.submit(self._read, may_wait=True)
+                del stuck
+            elif count == self._inline_count:
+                self._should_watch.clear()
+                if self._inline:  # it began before the event was cleared
+                    self._should_watch.set()
+
+    def _read(self) -> None:
+        """Returns at the end of the input, or when another thread has taken over."""
+        for request in self._requests:
+            if "stop" in request:
+                self._stop(request["id"])
+            elif "step" not in request:
+                self._start_turn(request)
+            elif not self._start_step(request):
+                return
+        self._has_input_ended = True
+        self._should_watch.set()
+
+    def _stop(self, id: int) -> None:
+        if attempt := self._running.get(id):
+            attempt.stop()
+
+    def _start_step(self, request: Json) -> bool:
+        """False: another thread reads now."""
+        id, read_at = request["id"], time.monotonic()
+        attempt = self._runner.prepare_step(request)
+        if isinstance(attempt, dict):
+            self._write({"id": id, **attempt})
+            return True
+        self._running[id] = attempt
+        if attempt.step.place not in self._quick_places:
+            try:
+                self._threads.submit(functools.partial(self._run, id, attempt, read_at))
+            except RuntimeError as why:
+                del self._running[id]
+                self._write({"id": id, **describe(why)})
+            return True
+        assert not self._inline
+        self._inline[id] = attempt
+        self._inline_count += 1
+        if not self._should_watch.is_set():
+            self._should_watch.set()
+        self._run(id, attempt, read_at)
+        return self._inline.pop(id, None) is not None
+
+    def _run(self, id: int, attempt: Attempt, read_at: float) -> None:
+        began_at = time.monotonic()
+        try:
+            result = attempt.run(lambda text: self._write({"id": id, "progress": text}))
+        except Exception as why:  # such as a MemoryError while the result is encoded
+            result = describe(why)
+        ended_at = time.monotonic()
+        del self._running[id]
+        result["id"] = id
+        if "then" in attempt.request and "mail" in result and (slot := self._runner.claim(attempt)):
+            result["continued_ms"] = int((ended_at - read_at) * 1000)
+            self._write(result)
+            result = self._runner.continue_turn(attempt, slot, result)
+        if ended_at - began_at < QUICK_FUNCTION_S and time.monotonic() - began_at < WATCH_INTERVAL_S:
+            self._quick_places.add(attempt.step.place)
+        else:
+            self._quick_places.discard(attempt.step.place)
+        self._write(result)
