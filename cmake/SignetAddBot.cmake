@@ -53,7 +53,7 @@ function(signet_add_bot name)
     set_target_properties(${name}_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
     add_library(${name}_module MODULE)
     target_link_libraries(${name}_module PRIVATE ${name}_objects Signet::bot_module)
-    target_link_options(${name}_module PRIVATE 
+    target_link_options(${name}_module PRIVATE LINKER:--wrap=_ZNSt6chrono3_V212system_clock3nowEv
       "LINKER:-Bsymbolic,-u,signet_bot_module_2,--version-script=${CMAKE_CURRENT_FUNCTION_LIST_DIR}/signet_bot_module.map")
     set_target_properties(${name}_module PROPERTIES PREFIX "" OUTPUT_NAME ${name})
   endif()

@@ -42,7 +42,9 @@ target_link_libraries(signet_bot_main PUBLIC signet_bot_witness Threads::Threads
 add_library(Signet::bot_main ALIAS signet_bot_main)
 
 # signet_bot_module: makes it a shared object that a node loads.
-add_library(signet_bot_module STATIC module.cpp)
+add_library(signet_bot_module STATIC module.cpp module_clock.cpp witness.cpp witness_renamed.cpp)
+target_compile_definitions(signet_bot_module PRIVATE SIGNET_IN_MODULE)
+target_link_options(signet_bot_module INTERFACE $<TARGET_PROPERTY:signet_bot_witness,INTERFACE_LINK_OPTIONS>)
 target_link_libraries(signet_bot_module PUBLIC signet_bot PRIVATE $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::bot_module ALIAS signet_bot_module)
 

@@ -129,7 +129,7 @@ std::atomic<decltype(&allocate_here)> next_new;
 void* allocate(std::size_t size) { return next_definition(next_new, "_Znwm", allocate_here)(size); }
 
 /// One of several blocks of this size, so that who comes first has not always the lower address.
-__attribute__((noinline)) void* allocate_anywhere(watch& by, std::size_t size) {
+[[maybe_unused]] __attribute__((noinline)) void* allocate_anywhere(watch& by, std::size_t size) {
   if (size > shuffled_bytes_max || by.disguise == 0)
     return allocate(size);
   auto& kept = by.kept[size];
@@ -173,7 +173,9 @@ std::string describe(const foreign_source& source) {
 
 using namespace signet::bots;
 
+#ifndef SIGNET_IN_MODULE  // a module shares its node's allocator
 void* operator new(std::size_t size) { return watching ? allocate_anywhere(*watching, size) : allocate(size); }
+#endif
 
 extern "C" {
 

@@ -55,6 +55,10 @@ std::string act(context& c, const std::string& verb, const std::string& word, co
         "service", {word, rest.empty() ? "GET" : "POST", {{"Authorization", c.config("token", "none")}}, rest, 2'000});
     return std::to_string(answer.status) + " " + answer.body;
   }
+  if (verb == "clock") {
+    const auto now = std::chrono::system_clock::now();
+    return now == c.now() && std::time(nullptr) == now.time_since_epoch() / 1s ? "time of the turn" : "real time";
+  }
   if (verb == "loop")
     c.send(c.bot(), "loop");
   if (verb == "misdirect")

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-from tests.system.bots.bot_process import BotProcess, Dialogue, request
+from tests.system.bots.bot_process import BotProcess, Dialogue, journal_entry, request, step_request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DOCS = ROOT / "docs"
@@ -114,7 +114,7 @@ class Docs(unittest.TestCase):
                     with open(project / name, "a") as file:
                         file.write(content)
             with open(project / "CMakeLists.txt", "a") as more:
-                more.write("signet_add_bot(talk talk.cpp SCHEMAS orders.capnp)\n")
+                more.write("signet_add_bot(talk talk.cpp SCHEMAS orders.capnp)\nsignet_add_bot(pay pay.cpp)\n")
             commands = "".join(content for language, name, content in CPP_BLOCKS if language == "sh" and not name)
             commands = "PATH=$SIGNET_BUILD:$PATH; trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n" + commands
             done = subprocess.run(["bash", "-e"], input=commands, cwd=project, env={**os.environ, "CMAKE_PREFIX_PATH": work + "/sdk"},
@@ -128,6 +128,11 @@ class Docs(unittest.TestCase):
                 user.happens(text="hello")
                 user.happens(message={**request(2, "")["message"], "type": "Order", "text": '{"what":"apples","pieces":3}'})
                 self.assertEqual(user.happens(text="Oslo")["send"], [{"text": "apples to Oslo"}])
+            with BotProcess(project / "build/pay") as pay:
+                ordered = pay.ask(1, "tea")
+                pay.write(step_request(2, [journal_entry(request(1, "tea"), ordered)]))
+                order = ordered["send"][0]["text"].split()[-1].rstrip(".")
+                self.assertEqual(pay.read()["mail"][0]["text"], f"Paid {order}, placed at 1700000000.")
 
     def test_the_program_without_a_module_gives_the_result_that_is_shown(self):
         with BotProcess(sys.executable, "-c", named("plain.py")) as bot:

@@ -31,12 +31,14 @@ class Trusted(unittest.TestCase):
             self.assertEqual(json.loads(node.signet(*state, "--json").stdout)["state"], {"count": "2", "sum": "-5"})
             self.assertIn('state Numbers {"count":"2","sum":"-5"}', node.signet(*state).stdout)
 
-    def test_a_module_takes_steps(self):
+    def test_a_module_takes_steps_and_sees_the_clock_of_the_turn(self):
         with Node({"node.trusted_bots": os.environ["SIGNET_JUGGLER_MODULE"]}) as node:
             wait_for_bot(node, "juggler")
             node.signet("id", "new", "zoe")
             node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["juggler"], "--node", node.url, "steps abc step-")
             wait_for("the last step", lambda: "step-c" in node.signet("inbox", "--as", "zoe", "--node", node.url).stdout)
+            node.signet("send", "--as", "zoe", "--to", node.ready["bots"]["juggler"], "--node", node.url, "clock")
+            wait_for("the time", lambda: "time of the turn" in node.signet("inbox", "--as", "zoe", "--node", node.url).stdout)
 
     def refusal(self, module):
         node = Node({"node.trusted_bots": module})

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 namespace {
 
 std::string ordinary_values(context& c) {
-  const auto number = std::rand(); // NOLINT(cert-msc30-c,cert-msc50-cpp): the function under test
+  const auto number = std::rand();
   return c.uuid() + " " + std::to_string(number) + " " + std::to_string(std::random_device{}());
 }
 
