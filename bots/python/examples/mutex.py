@@ -1,4 +1,6 @@
 """A lock with a lease. Each message names a resource, and its sender has that resource alone for a second."""
+import uuid
+
 from signet_bot import Bot, CallFailed, Context
 
 LEASE_MS = 60_000
@@ -10,7 +12,7 @@ lock = bot.actor_kind("lock")
 @lock.on("text")
 async def hold(c: Context) -> None:
     """Other callers wait in the mailbox, in order."""
-    token, expiry_ms = str(c.random.getrandbits(64)), c.now_ms + LEASE_MS
+    token, expiry_ms = str(uuid.uuid4()), c.now_ms + LEASE_MS
     c.reply(token)
     try:
         while await c.timeout(c.signal("Release"), expiry_ms - c.now_ms) != token:

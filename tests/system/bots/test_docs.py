@@ -37,7 +37,7 @@ class PythonGuides(unittest.TestCase):
         self.enterContext(mock.patch.object(sys, "path", [str(work), str(ROOT / "bots/python"), *sys.path]))
         from signet_testing import World
 
-        for page in DOCS / "bots.md", *DOCS.glob("bots/*.md"):
+        for page in DOCS / "bots.md", DOCS / "reference/bot-effects.md", *DOCS.glob("bots/*.md"):
             for language, name, content in read_blocks(page):
                 if language == "python" and name:
                     with open(work / name, "x") as file:
