@@ -1,7 +1,7 @@
 """Serves the requests of a process that runs steps.
 
 Handing a step to another thread costs more than a short step and its turn together. So the thread that reads the requests
-runs a step itself if the last step from the same line was quick. If it then does not return, the main thread lets another
+runs a step itself if the recent steps from the same line were quick. If it then does not return, the main thread lets another
 thread read.
 """
 from __future__ import annotations
@@ -20,6 +20,30 @@ from .threads import GrowingPool
 QUICK_FUNCTION_S = 0.0002
 #: A step and its turn delay the other requests by at most twice this time.
 WATCH_INTERVAL_S = 0.005
+QUICK_RUNS_NEEDED_MAX = 200
+
+
+class QuickPlaces:
+    """The lines whose steps the reading thread runs. The slower a step was, the more quick ones have to follow it.
+
+    Any thread may use it. A lost update only changes where a step runs.
+    """
+
+    def __init__(self) -> None:
+        self._quick_runs_needed: dict[str, int] = {}
+
+    def __contains__(self, place: str) -> bool:
+        return self._quick_runs_needed.get(place) == 0
+
+    def note_run(self, place: str, duration_s: float) -> None:
+        needed = self._quick_runs_needed.get(place, 1)
+        if duration_s >= QUICK_FUNCTION_S:
+            self.require(place, min(int(duration_s / QUICK_FUNCTION_S), QUICK_RUNS_NEEDED_MAX))
+        elif needed:
+            self._quick_runs_needed[place] = needed - 1
+
+    def require(self, place: str, quick_runs: int) -> None:
+        self._quick_runs_needed[place] = max(self._quick_runs_needed.get(place, 0), quick_runs)
 
 
 class StepServer:
@@ -35,7 +59,7 @@ class StepServer:
         self._runner, self._requests, self._start_turn, self._write = runner, requests, start_turn, write
         self._threads = GrowingPool()
         self._running: dict[int, Attempt] = {}
-        self._quick_places: set[str] = set()
+        self._quick_places = QuickPlaces()
         # The step that the reading thread runs. Whoever removes it decides which thread reads next.
         self._inline: dict[int, Attempt] = {}
         self._inline_count = 0
@@ -50,7 +74,8 @@ class StepServer:
             count, ids = self._inline_count, list(self._inline)
             time.sleep(WATCH_INTERVAL_S)
             if ids and (stuck := self._inline.pop(ids[0], None)):
-                self._quick_places.discard(stuck.step.place)
+                # Outside of the function, the usual reason is that the process had to wait for a CPU core.
+                self._quick_places.require(stuck.step.place, QUICK_RUNS_NEEDED_MAX if ids[0] in self._running else 1)
                 self._threads.submit(self._read, may_wait=True)
                 del stuck
             elif count == self._inline_count:
@@ -105,13 +130,12 @@ class StepServer:
             result = describe(why)
         ended_at = time.monotonic()
         del self._running[id]
+        self._quick_places.note_run(attempt.step.place, ended_at - began_at)
         result["id"] = id
         if "then" in attempt.request and "mail" in result and (slot := self._runner.claim(attempt)):
             result["continued_ms"] = int((ended_at - read_at) * 1000)
             self._write(result)
             result = self._runner.continue_turn(attempt, slot, result)
-        if ended_at - began_at < QUICK_FUNCTION_S and time.monotonic() - began_at < WATCH_INTERVAL_S:
-            self._quick_places.add(attempt.step.place)
-        else:
-            self._quick_places.discard(attempt.step.place)
+            if time.monotonic() - ended_at > WATCH_INTERVAL_S:
+                self._quick_places.require(attempt.step.place, 1)
         self._write(result)
