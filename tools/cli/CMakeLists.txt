@@ -1,6 +1,13 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cpp)
 
+# The engine of the test environments, which is optimised even in a quick build.
+file(GLOB world CONFIGURE_DEPENDS world/*.cpp)
+list(REMOVE_ITEM sources ${world})
+add_library(signet_world STATIC ${world})
+target_link_libraries(signet_world PRIVATE signet_actors CURL::libcurl signet_flags)
+signet_compile_by_room(signet_world)
+
 # The Python module and its bytecode, for bots/python_packaging.cpp.
 set(python ${PROJECT_SOURCE_DIR}/bots/python)
 set(embed ${CMAKE_CURRENT_SOURCE_DIR}/bots/embed_python_module.py)

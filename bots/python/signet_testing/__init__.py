@@ -5,13 +5,10 @@
     alice.sends("hello")
     alice.got("hello yourself")
 
-An expectation that does not hold raises AssertionError. The environment follows the rules of a node, which
-tests/system/bots/conformance checks.
+An expectation that does not hold raises AssertionError. Handlers run in this process, and the node's own engine
+schedules them, in a child process of the program `signet`.
 """
-from .limits import KIB
 from .person import Person
-from .records import NEVER, Json
-from .turns import TURNS_AT_ONCE_MAX
 from .world import World
 
-__all__ = ["KIB", "NEVER", "TURNS_AT_ONCE_MAX", "Json", "Person", "World"]
+__all__ = ["Person", "World"]

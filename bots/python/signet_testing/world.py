@@ -1,147 +1,155 @@
 """What a test does with the environment: the clock, the operator's commands, and inspection."""
 from __future__ import annotations
 
-import collections
+import contextlib
+import io
+import weakref
 from typing import Any, Callable
 
 import signet_bot
+from signet_bot.protocol import write_bytes
 
-from .handler_cache import HandlerCache
-from .mailboxes import CANCELLATION
+from .engine import Engine, Json
 from .person import Person, value_of
-from .records import REJECTIONS, Conversation, Json, Letter
-from .turns import Turns
 
 
-class World(Turns):
+class World:
     def __init__(self, *bots: signet_bot.Bot, seed: int = 0) -> None:
         """With a seed, conversations are served in any order, and the node crashes between a handler and the log."""
-        super().__init__(bots, seed)
-        self._first_bots, self._first = bots, next(iter(self._bots))
-        self._devices: collections.Counter[str] = collections.Counter()
+        engine = Engine.shared()
+        self._start(engine, engine.open(seed), bots)
+
+    def _start(self, engine: Engine, opened: Json, bots: tuple[signet_bot.Bot, ...]) -> None:
+        #: It starts on Monday, 1 January 2024, at 09:00 UTC.
+        self.now_ms: int = opened["now"]
+        #: What c.config gives.
+        self.config: dict[str, str] = {}
+        #: For c.http, by name: is given the request, and returns a signet_bot.Response or raises OSError.
+        self.services: dict[str, Callable[[Json], Any]] = {}
+        self._engine, self._id = engine, opened["world"]
+        self._first_bots, self._first = bots, bots[0].manifest["name"]
+        self._programs: list[signet_bot.Bot] = []
+        self._permalinks: dict[str, str] = {}  # of the bots
+        self._sent_config: dict[str, dict[str, str]] = {}
+        weakref.finalize(self, engine.closed.append, self._id)
+        for bot in bots:
+            self.deploys(bot)
 
     def user(self, name: str, bot: str = "") -> Person:
         return Person(self, name, bot or self._first)
 
     def state(self, kind: str, key: Any) -> Any:
-        return self._find((kind, key)).state
+        return self._command("state", **self._address((kind, key)))
+
+    def set_state(self, kind: str, key: Any, state: Any) -> None:
+        """Replaces the state after the bots have finished. The kind "user" with a person's id is their conversation."""
+        self._command("set_state", **self._address((kind, key)), state=state)
 
     def rows(self, kind: str, key: Any, table: str) -> dict[Any, Any]:
-        return {
-            signet_bot.decode_key(name.partition("/")[2]): row["value"]
-            for name, row in sorted(self._find((kind, key)).rows.items())
-            if name.startswith(table + "/")
-        }
+        rows = self._command("rows", **self._address((kind, key)), table=table)
+        return {signet_bot.decode_key(name): value for name, value in rows}
 
     def query(self, name: str, actor: Any, text: str = "") -> Any:
         """Asks as the operator, and returns the reply: a text, or the JSON value of an object. A refusal raises CallFailed.
 
         `actor` is "KIND/KEY", a pair of a kind ("BOT/KIND" for another bot) and a key, or a Person for their conversation.
         """
-        return self._ask(self._find(actor), name, text, "")
+        return self._query(name, text, **self._address(actor))
 
     def cancel(self, actor: Any) -> None:
         """Cancels the suspended or failing invocation, as `signet bot cancel` does. `actor` is as for `query`."""
-        where = self._find(actor)
-        can_be_told = where.suspended and not any(each.operator_cancels for each in where.waiting)
-        if where.attempts and where.attempts.count and not can_be_told:
-            where.attempts.is_aborted, where.attempts.next_ms = True, self.now_ms
-            return
-        if not where.suspended:
-            raise AssertionError(f"no invocation is suspended in {where.name}")
-        mail = {**CANCELLATION, "bot": "", "actor": "", "id": str(next(self._count))}
-        self._add_task(where, {"mail": mail}, operator_cancels=where.suspended.started_by)
+        self._command("cancel", **self._address(actor))
 
     def dead_letters(self) -> list[Json]:
         """Each has "letter", its number, and "bot", "actor", "error" and "trace"."""
-        self.settle()
-        return [each.shown for each in self._letters]
+        shown = "letter", "bot", "actor", "error", "trace"
+        return [{name: each[name] for name in shown} for each in self._command("dead_letters")]
 
     def retry(self, letter: int) -> None:
-        found = self._letter(letter)
-        if found.shown["error"] in REJECTIONS:
-            return
-        found.outside = [each for each in found.outside if not each["name"].startswith("signet:rejected-safe/")]
-        if not any(each.letter is found for each in found.where.waiting):
-            self._add_task(found.where, found.task.cause, is_deadline=found.task.is_deadline, letter=found)
+        self._command("retry", letter=letter)
 
     def drop(self, letter: int) -> None:
-        self._forget_letter(self._letter(letter))
+        self._command("drop", letter=letter)
 
     def deploys(self, bot: signet_bot.Bot) -> None:
         """Another release takes over. Invocations that have waited or acted outside continue on the release that began them."""
-        self._bots[bot.manifest["name"]] = bot
+        if bot not in self._programs:
+            self._programs.append(bot)
+        deployed = self._command("deploy", program=self._programs.index(bot), manifest=bot.describe())
+        self._permalinks[bot.manifest["name"]] = deployed
 
     def moves(self, bot: str = "") -> None:
         """They continue on the newest release instead, as after `signet bot move --all`."""
-        newest = self._bots[bot or self._first]
-        for where in self._conversations.values():
-            for pinned in where.suspended, where.attempts and where.attempts.pin:
-                if pinned and where.bot == (bot or self._first) and pinned.program is not newest:
-                    pinned.program, pinned.moved = newest, True
+        self._command("move", bot=bot or self._first)
 
     def erases(self, person: Person) -> None:
         """As `signet member erase` does, at once: the bots do not finish first."""
-        person._inbox.clear()
-        self._erase(person.id)
+        self._command("erase", person=person.name)
 
     def settle(self) -> None:
         """Lets the bots finish. Time moves only while failed handlers wait; use advance() for timers, sleeps and outages."""
-        self._run_until(self.now_ms)
-        while waits := [at for each in self._conversations.values() for at in each.counted_retries()]:
-            self._run_until(min(waits))
+        self._command("settle")
 
     def advance(self, ms: int) -> None:
-        self._run_until(self.now_ms + ms)
+        self._command("advance", ms=ms)
 
     def check_replay(self) -> None:
-        """Runs every committed turn again. It must do the same, and take the time and random numbers only from its context."""
-        self.settle()
-        cache = HandlerCache()
-        for program, request, result in self._counted:
-            again = cache.run(program._witness, request)
-            if again != result:
-                turn = f"turn {request['number']} of {request.get('actor', request['user'])}"
-                usual = "the program keeps state between turns, or uses an untraceable nondeterministic source"
-                raise AssertionError(f"{turn} behaves differently when it is replayed: {again.get('trace') or usual}")
+        """Runs every finished turn again. It must do the same, and take the time and random numbers only from its context."""
+        self._command("check_replay")
 
     def explore(self, runs: int, scenario: Callable[[World], None]) -> None:
-        """Plays the scenario in new environments with the seeds 1, 2, 3 and so on."""
-        for seed in range(1, runs + 1):
-            world = World(*self._first_bots, seed=seed)
+        """Plays the scenario in new environments with the seeds 1, 2, 3 and so on, and simplifies the faults of a failure."""
+        run, failure = self._command("explore", seed=1, runs=runs), None
+        while "world" in run:
+            world, outcome = World.__new__(World), {}
+            world._start(self._engine, run, self._first_bots)
             world.config, world.services = dict(self.config), dict(self.services)
             try:
                 scenario(world)
             except AssertionError as why:
-                raise AssertionError(f"{why}; to reproduce it: World(…, seed={seed})") from why
+                failure, outcome = why, {"error": str(why)}
+            run = self._command("end_run", run=run["world"], **outcome)
+        if run:
+            raise AssertionError(f"{run['report']}\n  To reproduce it: World(…, seed={run['seed']})") from failure
 
-    def _find(self, actor: Any, usual_bot: str = "") -> Conversation:
-        self.settle()
+    def _address(self, actor: Any, usual_bot: str = "") -> Json:
         if isinstance(actor, Person):
-            return self._at(actor._bot, "user/" + actor.id)
+            return {"bot": actor._bot, "actor": "user/" + actor.id}
         if isinstance(actor, str):
-            return self._at(usual_bot or self._first, actor)
+            return {"bot": usual_bot or self._first, "actor": actor}
         bot, _, kind = actor[0].rpartition("/")
-        return self._at(bot or usual_bot or self._first, f"{kind}/{signet_bot.encode_key(actor[1])}")
+        return {"bot": bot or usual_bot or self._first, "actor": f"{kind}/{signet_bot.encode_key(actor[1])}"}
 
-    def _ask(self, where: Conversation, name: str, text: str, asker: str) -> Any:
-        reply = self._query(where, name, text, asker)
-        if "error" in reply:
-            raise AssertionError(f"{reply['error']}\n{reply['trace']}".rstrip())
-        if reply["kind"] == "refusal":
-            raise signet_bot.CallFailed(value_of(reply))
+    def _query(self, name: str, text: str, **address: str) -> Any:
+        reply = self._command("query", name=name, **write_bytes(text, "text"), **address)
+        if reply["is_refused"]:
+            raise signet_bot.CallFailed(reply["text"])
         return value_of(reply)
 
-    def _letter(self, number: int) -> Letter:
-        if found := next((each for each in self._letters if each.shown["letter"] == number), None):
-            return found
-        raise AssertionError(f"there is no dead letter {number}")
+    def _command(self, command: str, /, **arguments: Any) -> Any:
+        if (config := dict.fromkeys(self._permalinks, dict(self.config))) != self._sent_config:
+            arguments["config"] = self._sent_config = config
+        reply = self._engine.command(command, self._id, arguments, self._answer)
+        self.now_ms = reply.get("now", self.now_ms)
+        if "failure" in reply:
+            raise AssertionError(reply["failure"])
+        return reply["value"]
 
-    def _connect(self, person: str, devices: int) -> None:
-        before, self._devices[person] = self._devices[person], max(0, self._devices[person] + devices)
-        if bool(before) == bool(self._devices[person]):
-            return
-        for name, bot in self._bots.items():
-            where = self._conversations.get((name, "user/" + person))
-            if where and where.turns and bot.describe().get("wants_presence"):
-                self._add_task(where, {"presence": {"online": not before}})
+    def _answer(self, header: Json, request: Json) -> Json:
+        self.now_ms = header["now"]
+        if header["call"] == "http":
+            return self._call_service(request)
+        program = self._programs[header["program"]]
+        if header["call"] == "check":  # the turn has printed its lines already
+            with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(io.StringIO()):
+                return program.turn(request)
+        return program._witness(request) if header["call"] == "replay" else program.turn(request)
+
+    def _call_service(self, request: Json) -> Json:
+        if request["name"] not in self.services:
+            raise AssertionError(f"the test environment makes no real requests: set services[{request['name']!r}]")
+        try:
+            status, body, headers = self.services[request["name"]](request)
+        except OSError as why:
+            return {"error": repr(why), "is_outage": True}
+        return {"status": status, "headers": headers, **write_bytes(body, "text")}

@@ -1,4 +1,5 @@
 """signet_testing, and the actors of signet_bot in it."""
+import os
 import time
 import unittest
 import unittest.mock
@@ -6,6 +7,7 @@ import unittest.mock
 import signet_bot
 from tests.system.bots.juggler import bot
 from signet_testing import World
+from signet_testing.engine import Engine
 
 
 class PythonWorld(unittest.TestCase):
@@ -64,6 +66,74 @@ class PythonWorld(unittest.TestCase):
             AssertionError, r"asks the system clock: use c.now_ms; who asks: .*test_python_world.py:\d+"
         ):
             world.check_replay()
+
+    def test_work_runs_in_the_order_in_which_it_was_sent(self):
+        world = World(bot)
+        people = [world.user(str(number)) for number in range(100)]
+        for each in people:
+            each.sends("call a add 1")
+        self.assertEqual([int(each.got()) for each in people], list(range(1, 101)))
+
+    def test_a_test_sets_the_state_of_an_actor(self):
+        world = World(bot)
+        alice = world.user("alice")
+        for state, total in (40, "42"), (None, "2"):
+            world.set_state("box", "a", state)
+            alice.sends("call a add 2")
+            alice.got(total)
+        self.assertRaisesRegex(AssertionError, 'kind "bag"', world.set_state, "bag", "a", 1)
+        self.assertRaisesRegex(AssertionError, "bytes of state", world.set_state, "box", "a", "x" * 70_000)
+
+    def test_an_exception_of_a_stub_reaches_the_test_and_the_turn_runs_again(self):
+        world = World(bot)
+        alice = world.user("alice")
+        alice.sends("http https://service.invalid")
+        self.assertRaisesRegex(AssertionError, "no real requests", world.settle)
+        world.services["service"] = unittest.mock.Mock(side_effect=[KeyError, (200, b"fine", {})])
+        self.assertRaises(KeyError, world.settle)
+        alice.got("200 fine")
+
+    def test_a_stub_may_use_its_environment(self):
+        world = World(bot)
+        alice, bob = world.user("alice"), world.user("bob")
+        world.services["service"] = lambda request: bob.sends("call a add 1") or (200, b"%d" % world.now_ms, {})
+        world.advance(5)
+        alice.sends("http https://service.invalid")
+        alice.got(f"200 {world.now_ms}")
+        bob.got("1")
+
+    def test_a_failure_of_explore_names_the_fault_and_its_seed_repeats_it(self):
+        def scenario(world):
+            service = world.services["service"] = unittest.mock.Mock(return_value=(200, b"", {}))
+            world.user("alice").sends("http https://service.invalid")
+            world.settle()
+            service.assert_called_once()
+
+        with self.assertRaisesRegex(AssertionError, r"failure:\n  - the node crashes after the request.*\n  To") as why:
+            World(bot).explore(100, scenario)
+        seed = int(str(why.exception).rpartition("seed=")[2].rstrip(")"))
+        self.assertRaisesRegex(AssertionError, "called once", scenario, World(bot, seed=seed))
+
+    def test_a_step_that_changes_a_variable_of_its_handler_is_reported(self):
+        careless = signet_bot.Bot("careless")
+
+        @careless.on("text")
+        async def collect(c):
+            seen = []
+            await c.all(*(c.run("add", lambda key: seen.append(1)) for _ in range(int(c.text))))
+            await c.sleep(0)
+            c.reply(str(len(seen)))
+
+        for steps in "1", "40":  # a long journal is not replayed in every turn
+            alice = World(careless).user("alice")
+            alice.sends(steps)
+            self.assertRaisesRegex(AssertionError, "a step of alice changed a variable of its handler", alice.got)
+
+    def test_a_missing_or_older_program_is_named_with_the_next_step(self):
+        for program, error in ("/nowhere/signet", "cannot find the program /nowhere/signet"), ("false", "has ended"):
+            with unittest.mock.patch.dict(os.environ, SIGNET_BINARY=program):
+                with self.assertRaisesRegex((OSError, RuntimeError), error + ".*PATH or set SIGNET_BINARY"):
+                    Engine().open(0)
 
     def test_files_and_objects(self):
         alice = World(bot).user("alice")

@@ -87,10 +87,10 @@ class PythonWorld:
         return self.world.user(name).id
 
     def partner(self):
-        return signet_testing.records.id_of("partner")
+        return self.world._permalinks["partner"]
 
     def send(self, name, text, kind):
-        self.world._deliver(self.name, self.world.user(name).id, {"type": kind, "text": text})
+        self.world.user(name).sends(text.encode(), kind)
 
     def send_file(self, name, content):
         self.world.user(name).sends_file("scan", content.encode())
@@ -102,9 +102,7 @@ class PythonWorld:
         return [text for text, _ in self.take_replies(name)]
 
     def take_replies(self, name):
-        self.world.settle()
-        inbox = self.world.user(name)._inbox
-        return [(each["text"], each.get("reply_to", "")) for each in [inbox.popleft() for _ in range(len(inbox))]]
+        return [(each.get("text", ""), each.get("reply_to", "")) for each in self.world.user(name)._command("take")]
 
     def query(self, name, actor, text):
         return self.outcome_of(self.world.query, name, actor, text)
