@@ -14,7 +14,7 @@ test('a request passes its headers, and a callback works once', async () => {
   const world = new World(bot)
   world.config.callback_url = '/callbacks'
   const web = world.user('web')
-  assert.throws(() => web.requests('order/1', '{}', 'Decide'), /openToClients/)
+  assert.throws(() => web.requests('order/1', '{}', 'Decide'), /closed to clients/)
   web.requests('order/1', '')
   await web.gotObject('Refusal', { sentence: 'Wrong key.' })
   web.requests('order/1', '', 'text', { 'X-Key': 'right' })
@@ -34,10 +34,10 @@ test('a kind opens a type or a query to everybody, to named clients or to nobody
   const world = new World(bot)
   const [alice, desk] = [world.user('alice'), world.user('desk')]
   alice.requests('case/1', '')
-  assert.throws(() => alice.requests('case/1', '"approved"', 'Review'), /to alice/)
+  assert.throws(() => alice.requests('case/1', '"approved"', 'Review'), /may not use/)
   assert.throws(() => desk.requests('case/1', '', 'status'), /is a query/)
-  await assert.rejects(alice.query('status', 'case/1'), /to alice/)
-  await assert.rejects(desk.query('notes', 'case/1'), /to desk/)
+  await assert.rejects(alice.query('status', 'case/1'), /may not use/)
+  await assert.rejects(desk.query('notes', 'case/1'), /closed to clients/)
   assert.equal(await desk.query('status', 'case/1'), 'in review')
   desk.requests('case/1', '"approved"', 'Review')
   assert.equal(await desk.query('status', 'case/1'), 'approved')

@@ -179,8 +179,5 @@ test('abandoned handlers are garbage collected', async () => {
   await world.settle()
   await setImmediate()
   runInNewContext('gc()')
-  assert.deepEqual(
-    locals.map((local) => local.deref()),
-    [undefined, undefined]
-  )
+  assert.deepEqual(new Set(locals.map((local) => local.deref())), new Set([undefined]))
 })

@@ -55,7 +55,10 @@ test('the test environment refuses what a node refuses', async () => {
   for (const text of ['row', 'request']) world.user('alice').sends(text)
   assert.deepEqual(
     (await world.deadLetters()).map(({ error }) => error),
-    ['rows: "about" is not 64 hexadecimal digits', 'a request names no URL of the form https://HOST/PATH']
+    [
+      'rows: "about" is not 64 hexadecimal digits',
+      'a request, or its redirect, names no URL of the form https://HOST/PATH'
+    ]
   )
 })
 

@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline'
 import { CallFailed } from 'signet-bot'
 import { World, type Service } from 'signet-bot/testing'
 import { bot as shop } from '../examples/saga.js'
-import { Cluster } from '../src/testing/cluster.js'
 import { makeConformer } from './conformer.js'
 
 const releases = { 1: makeConformer('1'), 2: makeConformer('2') }
@@ -33,7 +32,7 @@ const commands: Record<string, (...values: never[]) => unknown> = {
     Object.assign(world.services, { pay: askService, charge: askService, ship: askService })
   },
   person: (name: string) => world.user(name).id,
-  partner: () => Cluster.permalinkOf('partner'),
+  partner: () => world.permalinks.get('partner'),
   send: (name: string, text: string, type: string) => world.user(name).sends(text, type),
   send_file: (name: string, content: string) => world.user(name).sendsFile('scan', content),
   take: async (name: string) => (await world.user(name).gotAll()).map(({ body }) => body.toString()),

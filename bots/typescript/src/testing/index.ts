@@ -1,5 +1,4 @@
 // The test environment for bots in TypeScript: docs/bots/typescript.md.
-export type { Service, ServiceRequest, ServiceResponse } from './http.js'
-export type { DeadLetter } from './model.js'
 export type { Person } from './person.js'
-export { World, type ActorName } from './world.js'
+export type { Service, ServiceRequest, ServiceResponse } from './services.js'
+export { World, type ActorName, type DeadLetter } from './world.js'

@@ -1,87 +1,93 @@
 import { fail } from 'node:assert'
-import { isDeepStrictEqual } from 'node:util'
 import type { Program } from '../bot.js'
-import { readContent, writeContent } from '../bytes.js'
 import { CallFailed } from '../errors.js'
-import { compareKeys, decodeKey, encodeKey, splitKind, type Key } from '../keys.js'
+import { decodeKey, encodeKey, splitKind, type Key } from '../keys.js'
+import type { TurnRequest, WantedRequest } from '../protocol.js'
 import { witnessTurn } from '../witness.js'
-import { checkAccess } from './client-access.js'
-import { Cluster } from './cluster.js'
-import { erasePerson } from './erasure.js'
-import { HandlerCache, copyJson } from './handler-cache.js'
-import type { Service } from './http.js'
-import { forgetLetter, retryLetter } from './letters.js'
-import { postOperatorCancel } from './mail.js'
-import type { Actor, DeadLetter, Letter } from './model.js'
+import { Engine, type Call, type Opened, type Reply } from './engine.js'
 import { Person } from './person.js'
-import { runQuery } from './runner.js'
-import { runUntil } from './turns.js'
+import { callService, type Service } from './services.js'
 
 /** "KIND/KEY", or a kind and any key. The kind in a pair may be "BOT/KIND". */
 export type ActorName = string | readonly [kind: string, key: Key]
 
+export interface DeadLetter {
+  letter: number
+  bot: string
+  actor: string
+  error: string
+  trace: string
+}
+
+interface WorldOptions {
+  seed?: number
+  /** @internal */
+  run?: [Engine, Opened]
+}
+
 /**
- * A test environment: bots, simulated users, and a clock that the test controls. It follows the rules of a node.
+ * A test environment: bots, simulated users, and a clock that the test controls. Handlers run in this process, and the
+ * node's own engine schedules them, in a child process of the program `signet`.
  * Bots run while the test awaits one of its methods, and a failed expectation throws an AssertionError.
  */
 export class World {
-  readonly #programs: readonly Program[]
+  /** The settings that `c.config` reads. */
+  readonly config: Record<string, string> = {}
+  /** The stubs for `c.http`, by the name of the request. */
+  readonly services: Record<string, Service> = {}
+  /** @internal */
+  readonly permalinks = new Map<string, string>()
+  readonly #firstBots: readonly Program[]
+  readonly #programs: Program[] = []
   readonly #mainBot: string
-  readonly #cluster: Cluster
-  #running: Promise<unknown> = Promise.resolve()
+  readonly #engine: Engine
+  readonly #id: number
+  #now: number
+  #sentConfig = '{}'
 
   /** With a seed other than 0, actors are served in a random order, and nodes crash before a turn is committed. */
-  constructor(bots: Program | readonly Program[], { seed = 0 } = {}) {
-    this.#programs = [bots].flat()
-    this.#mainBot = this.#programs[0]?.name ?? fail('a test environment needs at least one bot')
-    this.#cluster = new Cluster(this.#programs, seed)
+  constructor(bots: Program | readonly Program[], { seed = 0, run }: WorldOptions = {}) {
+    this.#firstBots = [bots].flat()
+    this.#mainBot = this.#firstBots[0]?.name ?? fail('a test environment needs at least one bot')
+    this.#engine = run?.[0] ?? Engine.shared()
+    const opened = run?.[1] ?? this.#engine.open(this, seed)
+    this.#id = opened.world
+    this.#now = opened.now
+    for (const bot of this.#firstBots) this.deploys(bot)
   }
 
   /** Milliseconds since 1970. The clock starts on Monday, 1 January 2024, at 09:00 UTC. */
   get now(): number {
-    return this.#cluster.now
-  }
-
-  /** The settings that `c.config` reads. */
-  get config(): Record<string, string> {
-    return this.#cluster.config
-  }
-
-  /** The stubs for `c.http`, by the name of the request. */
-  get services(): Record<string, Service> {
-    return this.#cluster.services
+    return this.#now
   }
 
   /** Returns a user who talks to the first bot, or to the one that is named. */
   user(name: string, bot = this.#mainBot): Person {
-    return new Person(this, this.#cluster, name, bot)
+    return new Person(this, name, bot)
   }
 
   /** Lets the bots finish. The clock advances only as far as failed turns need; timers and outages need `advance`. */
-  settle(): Promise<void> {
-    return this.#exclusively(async (cluster) => {
-      for (let until = cluster.now; until < Infinity; ) {
-        await runUntil(cluster, until)
-        until = Math.min(...[...cluster.actors.values()].flatMap((actor) => actor.countedRetries))
-      }
-    })
+  async settle(): Promise<void> {
+    await this.run('settle', {})
   }
 
-  advance(milliseconds: number): Promise<void> {
-    return this.#exclusively((cluster) => runUntil(cluster, cluster.now + milliseconds))
+  async advance(milliseconds: number): Promise<void> {
+    await this.run('advance', { ms: milliseconds })
   }
 
   async state<State = unknown>(kind: string, key: Key): Promise<State | undefined> {
-    await this.settle()
-    return (copyJson(this.#find([kind, key]).state) ?? undefined) as State | undefined
+    return (await this.run<State | null>('state', this.#address([kind, key]))) ?? undefined
+  }
+
+  /** Replaces the state after the bots have finished. The kind "user" with a person's id is their conversation. */
+  async setState(kind: string, key: Key, state: unknown): Promise<void> {
+    await this.run('set_state', { ...this.#address([kind, key]), state: state ?? null })
   }
 
   /** Returns the rows of a table in the order of their keys. */
   async rows<Value = unknown>(kind: string, key: Key, table: string): Promise<[Key, Value][]> {
-    await this.settle()
-    const rows = [...this.#find([kind, key]).rows.values()].filter((row) => row.key.startsWith(`${table}/`))
-    rows.sort((left, right) => compareKeys(left.key, right.key))
-    return rows.map((row) => [decodeKey(row.key.slice(table.length + 1)), copyJson(row.value) as Value])
+    const rows = await this.run<[string, Value][]>('rows', { ...this.#address([kind, key]), table })
+    return rows.map(([name, value]) => [decodeKey(name), value])
   }
 
   /** Runs a query as the operator. A refusal throws a CallFailed. */
@@ -91,106 +97,106 @@ export class World {
 
   /** @internal */
   async queryAs(asker: Person | undefined, name: string, target: ActorName | Person, text: string): Promise<string> {
-    await this.settle()
-    const actor = this.#find(target, asker?.bot)
-    if (asker && actor.name !== `user/${asker.id}`)
-      checkAccess(this.#cluster.newestOf(actor.bot).describe(), asker.name, actor.name, name)
-    const { error, trace = '', mail } = await runQuery(this.#cluster, actor, name, writeContent(text), asker?.id)
-    const reply = mail?.[0] ?? fail(`the query ${name} has failed: ${error}\n${trace}`)
-    if (reply.kind === 'refusal') throw new CallFailed(readContent(reply).toString())
-    return readContent(reply).toString()
+    const fields = { ...this.#address(target, asker?.bot), person: asker?.name, name, text }
+    const reply = await this.run<{ is_refused: boolean; text: string }>('query', fields)
+    if (reply.is_refused) throw new CallFailed(reply.text)
+    return reply.text
   }
 
   /** Cancels the invocation that is suspended in an actor or a conversation, as `signet bot cancel` does. */
   async cancel(target: ActorName | Person): Promise<void> {
-    await this.settle()
-    const actor = this.#find(target)
-    const canBeTold = actor.suspended && !actor.pendingMail.some((mail) => !mail.actor)
-    if (actor.attempts?.count && !canBeTold) {
-      Object.assign(actor.attempts, { isAborted: true, next: this.#cluster.now })
-      return
-    }
-    if (!actor.suspended) fail(`no invocation is suspended in ${actor.name}`)
-    postOperatorCancel(this.#cluster, actor)
+    await this.run('cancel', this.#address(target))
   }
 
   async deadLetters(): Promise<DeadLetter[]> {
-    await this.settle()
-    return this.#cluster.letters.map(({ shown }) => ({ ...shown }))
+    const letters = await this.run<DeadLetter[]>('dead_letters', {})
+    return letters.map(({ letter, bot, actor, error, trace }) => ({ letter, bot, actor, error, trace }))
   }
 
   retry(letter: number): void {
-    retryLetter(this.#cluster, this.#findLetter(letter))
+    this.command('retry', { letter })
   }
 
   drop(letter: number): void {
-    forgetLetter(this.#cluster, this.#findLetter(letter))
+    this.command('drop', { letter })
   }
 
   /** Deploys another release of a bot. Pinned invocations finish on the release that started them. */
   deploys(bot: Program): void {
-    this.#cluster.bots.set(bot.name, bot)
+    if (!this.#programs.includes(bot)) this.#programs.push(bot)
+    const fields = { program: this.#programs.indexOf(bot), manifest: bot.describe() }
+    this.permalinks.set(bot.name, this.command('deploy', fields))
   }
 
   /** Moves pinned invocations to the newest release, as `signet bot move --all` does. */
   moves(bot = this.#mainBot): void {
-    const program = this.#cluster.newestOf(bot)
-    for (const actor of this.#cluster.actors.values())
-      for (const release of [actor.suspended?.release, actor.attempts?.pin])
-        if (actor.bot === bot && release && release.program !== program)
-          Object.assign(release, { program, moved: true })
+    this.command('move', { bot })
   }
 
   /** Erases a person at once, as `signet member erase` does. The bots do not finish first. */
   erases(person: Person): void {
-    erasePerson(this.#cluster, person.id)
+    this.command('erase', { person: person.name })
   }
 
-  /** Runs every committed turn again. Each must give the same result, and use no clock or randomness but its context's. */
+  /** Runs every finished turn again. Each must give the same result, and use no clock or randomness but its context's. */
   async checkReplay(): Promise<void> {
-    await this.settle()
-    const cache = new HandlerCache()
-    for (const { program, request, journal, result } of this.#cluster.committed) {
-      const again = await cache.run((each) => witnessTurn(program, each), request, journal)
-      if (isDeepStrictEqual(again, result)) continue
-      const why = again.trace || 'the program keeps state between turns, or uses a nondeterministic input'
-      fail(
-        `turn ${request.number} of ${request.actor ?? `user/${request.user}`} behaves differently when it is replayed: ${why}`
-      )
-    }
+    await this.run('check_replay', {})
   }
 
   /** Runs a scenario in new test environments with the seeds 1, 2, 3 and so on, and with the same settings and stubs. */
   async explore(runs: number, scenario: (world: World) => Promise<void>): Promise<void> {
-    for (let seed = 1; seed <= runs; seed++) {
-      const world = new World(this.#programs, { seed })
+    let cause: unknown
+    let next = this.command<Opened | { report?: string; seed?: number }>('explore', { seed: 1, runs })
+    while ('world' in next) {
+      const world = new World(this.#firstBots, { run: [this.#engine, next] })
       Object.assign(world.config, this.config)
       Object.assign(world.services, this.services)
+      let error: string | undefined
       try {
         await scenario(world)
-      } catch (cause) {
-        throw new Error(`the scenario fails in new World(bot, { seed: ${seed} }): ${cause}`, { cause })
+      } catch (thrown) {
+        error = String((cause = thrown))
       }
+      next = await this.run('end_run', { run: next.world, error })
     }
+    if (next.report !== undefined)
+      throw new Error(`the scenario fails in new World(bot, { seed: ${next.seed} }): ${next.report}`, { cause })
   }
 
-  /** A test may await several expectations at once, but only one of them may run turns. */
-  #exclusively(work: (cluster: Cluster) => Promise<void>): Promise<void> {
-    const done = this.#running.then(() => work(this.#cluster))
-    this.#running = done.catch(() => {})
-    return done
+  /** @internal Gives a command that runs no handler. */
+  command<Value>(name: string, fields: object): Value {
+    return this.#valueOf(this.#start(name, fields))
   }
 
-  #find(target: ActorName | Person, usualBot = this.#mainBot): Actor {
-    if (target instanceof Person) return this.#cluster.actor(target.bot, `user/${target.id}`)
-    if (typeof target === 'string') return this.#cluster.actor(usualBot, target)
+  /** @internal Gives a command that lets the bots run. */
+  async run<Value>(name: string, fields: object): Promise<Value> {
+    const start = () => this.#start<Value>(name, fields)
+    return this.#valueOf(await this.#engine.run(start, (call, request) => this.#answer(call, request)))
+  }
+
+  #start<Value>(name: string, fields: object): Reply<Value> {
+    const config = Object.fromEntries([...this.permalinks.keys()].map((bot) => [bot, this.config]))
+    const sent = this.#sentConfig
+    this.#sentConfig = JSON.stringify(config)
+    return this.#engine.command(name, this.#id, sent === this.#sentConfig ? fields : { ...fields, config })
+  }
+
+  #valueOf<Value>({ value, failure, now }: Reply<Value>): Value {
+    this.#now = now ?? this.#now
+    return failure === undefined ? value : fail(failure)
+  }
+
+  async #answer({ call, program, now }: Call, request: TurnRequest & WantedRequest): Promise<object> {
+    this.#now = now
+    if (call === 'http') return callService(this.services, request)
+    const bot = this.#programs[program] ?? fail(`there is no program ${program}`)
+    return { id: request.id, ...(await (call === 'replay' ? witnessTurn(bot, request) : bot.turn(request))) }
+  }
+
+  #address(target: ActorName | Person, usualBot = this.#mainBot): { bot: string; actor: string } {
+    if (target instanceof Person) return { bot: target.bot, actor: `user/${target.id}` }
+    if (typeof target === 'string') return { bot: usualBot, actor: target }
     const [bot, kind] = splitKind(target[0])
-    return this.#cluster.actor(bot || usualBot, `${kind}/${encodeKey(target[1])}`)
-  }
-
-  #findLetter(number: number): Letter {
-    return (
-      this.#cluster.letters.find(({ shown }) => shown.letter === number) ?? fail(`there is no dead letter ${number}`)
-    )
+    return { bot: bot || usualBot, actor: `${kind}/${encodeKey(target[1])}` }
   }
 }
