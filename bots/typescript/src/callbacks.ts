@@ -4,7 +4,7 @@ import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
 import { CALLBACK_TIMER } from './protocol.js'
 
-export function timerOfCallback(token: string): string {
+function timerOfCallback(token: string): string {
   return CALLBACK_TIMER + sha256(token).slice(0, 32)
 }
 

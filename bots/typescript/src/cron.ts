@@ -1,15 +1,6 @@
 // Cron rules: docs/bots/schedules.md.
 import { BotError } from './errors.js'
 
-export interface CronRule {
-  /** The matching times of a day, in minutes since midnight and in ascending order. */
-  times: number[]
-  /** The hour field begins with `*`, so the rule follows the local clock when daylight saving changes. */
-  followsClock: boolean
-  /** The UTC fields of the argument are the local date. */
-  matchesDay(day: Date): boolean
-}
-
 interface Field {
   title: string
   min: number
@@ -40,25 +31,23 @@ export function invalidRule(text: string, reason: string): BotError {
   return new BotError(`invalid cron rule "${text}": ${reason}`)
 }
 
-export function parseCron(text: string): CronRule {
+/** Checks all fields, and returns whether the rule matches a day, whose UTC fields are the local date. */
+export function parseCron(text: string): (day: Date) => boolean {
   if (!/^[\t -~]{0,256}$/.test(text))
     throw new BotError('invalid cron rule: use at most 256 printable ASCII characters')
   const normal = text.trim().toLowerCase()
   const fields = (SHORTHANDS.get(normal) ?? normal).split(/[ \t]+/)
   if (fields.length !== 5) throw invalidRule(text, `write five fields, or one of ${[...SHORTHANDS.keys()].join(', ')}`)
   const [minute, hour, day, month, weekday] = fields as [string, string, string, string, string]
-  const minutes = parseField(text, minute, MINUTE)
+  parseField(text, minute, MINUTE)
+  parseField(text, hour, HOUR)
   const days = parseField(text, day, DAY)
   const months = parseField(text, month, MONTH)
   const weekdays = parseField(text, weekday, WEEKDAY).map((value) => value % 7)
   const isEitherEnough = !day.startsWith('*') && !weekday.startsWith('*')
-  return {
-    times: parseField(text, hour, HOUR).flatMap((hours) => minutes.map((value) => hours * 60 + value)),
-    followsClock: hour.startsWith('*'),
-    matchesDay(date) {
-      const [isDay, isWeekday] = [days.includes(date.getUTCDate()), weekdays.includes(date.getUTCDay())]
-      return months.includes(date.getUTCMonth() + 1) && (isEitherEnough ? isDay || isWeekday : isDay && isWeekday)
-    }
+  return (date) => {
+    const [isDay, isWeekday] = [days.includes(date.getUTCDate()), weekdays.includes(date.getUTCDay())]
+    return months.includes(date.getUTCMonth() + 1) && (isEitherEnough ? isDay || isWeekday : isDay && isWeekday)
   }
 }
 
@@ -77,7 +66,7 @@ function parseField(text: string, list: string, field: Field): number[] {
       throw invalidRule(text, `"${item}" is no valid ${field.title}, which is from ${field.min} to ${field.max}`)
     for (let value = first; value <= last; value += step) values.add(value)
   }
-  return [...values].sort((left, right) => left - right)
+  return [...values]
 }
 
 function valueOf(word: string | undefined, { min, names = [] }: Field): number | undefined {

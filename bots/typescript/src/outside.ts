@@ -31,7 +31,7 @@ export type NamedRequest = readonly [name: string, request: HttpRequest]
 
 /** The first byte of the recorded result of an effect that returned binary data. No JSON text begins with it. */
 const BINARY_MARK = 0
-export const RECORDED_BYTES_MAX = 64 * 1024
+const RECORDED_BYTES_MAX = 64 * 1024
 
 export async function effect<T>(execution: Execution, wanted: Effect<T>) {
   const { name } = wanted
@@ -156,7 +156,7 @@ function addRecord(step: Step, record: Recorded): Recorded {
   return record
 }
 
-export function recordedBytes(records: Recorded[]): number {
+function recordedBytes(records: Recorded[]): number {
   return records.reduce((sum, each) => sum + Buffer.byteLength(each.name) + readRecorded(each).length, 0)
 }
 

@@ -4,27 +4,20 @@ import { tmpdir } from 'node:os'
 import { test } from 'node:test'
 import type { TimerChange } from '../src/protocol.js'
 import { BotError } from 'signet-bot'
-import { nextRun } from '../src/schedule.js'
+import { checkSchedule } from '../src/schedule.js'
 import { isInstalledZone } from '../src/zone-files.js'
 
 const vectors: {
-  schedules: (TimerChange & { previous?: string; now: string; runs: string[] })[]
+  schedules: (TimerChange & { now: string })[]
   invalid: TimerChange[]
 } = JSON.parse(readFileSync(new URL('../../../../tests/vectors/schedules.json', import.meta.url), 'utf8'))
 
-test('schedules run at the same times as on a node', () => {
-  for (const { previous, now, runs, ...rule } of vectors.schedules) {
-    let times = [Date.parse(previous ?? now), Date.parse(now)] as const
-    for (const run of runs) {
-      const next = nextRun(rule, ...times)
-      assert.deepEqual([rule.name, new Date(next)], [rule.name, new Date(run)])
-      times = [next, next]
-    }
-  }
+test('the schedules that a node runs are accepted', () => {
+  for (const rule of vectors.schedules) assert.doesNotThrow(() => checkSchedule(rule, Date.parse(rule.now)), rule.name)
 })
 
 test('invalid schedules are rejected', () => {
-  for (const rule of vectors.invalid) assert.throws(() => nextRun(rule, 0, 0), BotError, JSON.stringify(rule))
+  for (const rule of vectors.invalid) assert.throws(() => checkSchedule(rule, 0), BotError, JSON.stringify(rule))
 })
 
 test('a zone without a file is found through its link', (t) => {
