@@ -207,9 +207,9 @@ void take_step(context& c, const json& step, script& run) {
     });
   else if (verb == "fail")
     throw error{text};
-  else if (!use_messages(c, verb, text, step) && !use_state(c, verb, text, run) &&
+  else if (!use_system(c, verb, run.last) && !use_messages(c, verb, text, step) && !use_state(c, verb, text, run) &&
            !use_inputs(c, verb, text, step, run) && !use_table(c, verb, step, run.last) &&
-           !use_workflow(c, verb, step, run) && !use_system(c, verb, run.last))
+           !use_workflow(c, verb, step, run))
     throw error{"unknown step " + verb};
 }
 
