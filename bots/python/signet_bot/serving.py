@@ -108,8 +108,9 @@ def _in_threads(handle: Callable[[Json], None], count: int) -> Iterator[Callable
     import concurrent.futures  # most bots do not need to pay for this import
 
     def submit(request: Json) -> None:
+        variables = contextvars.copy_context()
         with contextlib.suppress(RuntimeError):  # no memory for another thread: the turn waits for one that exists
-            pool.submit(functools.partial(contextvars.copy_context().run, run_or_exit, handle, request))
+            pool.submit(lambda: variables.run(run_or_exit, handle, request))
 
     with concurrent.futures.ThreadPoolExecutor(count) as pool:
         pool.submit(int).result()  # without any thread, the process fails here

@@ -83,7 +83,9 @@ class Turn:
         return _dump(self.state)
 
     def has_changed_state(self) -> bool:
-        return self.state != _load(self._initial_state)
+        """Only for a live turn, whose request always has the state."""
+        assert "has_state" not in self.request
+        return self.state != split_state(self.request)[0]
 
     def checked_state_text(self) -> str:
         """Raises Error if the node cannot store the state."""
