@@ -117,7 +117,10 @@ private:
 struct inbox_advanced { log_index index{}; };
 /// FAN-OUT → SESSION, BOT: a new version of your identity is published, or the operator has said something of this bot or this
 /// watcher: check whether your key, what you run, or your grant still stands.
-struct identity_changed { log_index index{}; };
+struct identity_changed {
+  log_index index{};
+  std::vector<std::uint64_t> retried_letters{};  ///< of a bot; not empty: an operator has ordered these retries, and nothing else
+};
 
 /// SESSION → CURSORS: everything up to this position has been acknowledged by this device.
 struct cursor_moved {

@@ -87,12 +87,10 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
     into.actor = party.actor;
     into.waiting = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
   }
-  std::istringstream callees{party.calling.value_or("")};
-  for (std::string callee; std::getline(callees, callee);) {
-    if (callee.starts_with(bots::signal_type_line) && into.invocation)
-      into.invocation->signals.push_back(callee.substr(bots::signal_type_line.size()));
-    if (callee.starts_with(bots::wait_detail_mark))
-      continue;
+  const auto awaited = party.awaited.value_or(blocking_wait{});
+  if (into.invocation)
+    into.invocation->signals.assign(awaited.signals.types.begin(), awaited.signals.types.end());
+  for (auto callee : awaited.callees) {
     callee.erase(0, callee.starts_with('/') ? 1 : 0);
     into.calls = into.calls.value_or(callee);
     if (into.invocation)

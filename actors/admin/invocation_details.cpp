@@ -10,8 +10,6 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
-#include <sstream>
-
 namespace signet {
 namespace {
 
@@ -26,14 +24,18 @@ row_scan rows_of_actor(const storage::read_txn& txn, const storage::invocation_k
 void add_awaited_steps(const storage::read_txn& txn, const storage::invocation_key& key, const bot_party& party,
                        admin::invocations::entry& to) {
   using namespace storage;
-  const auto from = encode_key(bot_timer_name_key{key.bot, key.user, std::string{step_attempt_timer}});
+  const auto& suspended = party.work.suspended.value();
+  const timer_name first = timers::step_attempt{{suspended.id, party.awaited.value().number, 0}};
+  const timer_name last = timers::step_attempt{{suspended.id, party.awaited->number, UINT32_MAX}};
+  const auto from = encode_key(bot_timer_name_key{key.bot, key.user, first.stored()});
   scan<table::bot_timer_names>(txn, from, [&](const bot_timer_name_key& timer, const due_row& row) {
-    if (timer.bot != key.bot || timer.user != key.user || !timer.name.starts_with(step_attempt_timer))
+    const timer_name name{timer.name};
+    if (timer.bot != key.bot || timer.user != key.user || name > last)
       return false;
-    const auto step = is_step_timer(timer.name) ? step_of_timer(timer.name) : step_id{};
-    if (step.invocation != party.work.suspended.value().id || step.wait != bots::wait_in(party.calling.value()))
+    if (!name.is<timers::step_attempt>())
       return true;
-    const auto note = find_step_note(timer.name, rows_of_actor(txn, key));
+    const auto step = name.step();
+    const auto note = find_note_of_awaited_step(name, suspended, rows_of_actor(txn, key));
     to.waits_for.push_back("step " + (note.name.empty() ? std::to_string(step.index) : note.name));
     if (!note.error.empty() && !to.last_failure) {
       to.last_failure = describe_bot_failure(note.error, note.trace);
@@ -46,18 +48,16 @@ void add_awaited_steps(const storage::read_txn& txn, const storage::invocation_k
 
 void add_awaited(const storage::read_txn& txn, const storage::invocation_key& key, const bot_party& party,
                  admin::invocations::entry& to) {
-  if (!party.calling) {
+  if (!party.awaited) {
     to.waits_for.emplace_back("an answer from the person");
     return;
   }
-  if (party.calling_until < bots::no_deadline)
-    to.until_ms = value(party.calling_until);
-  for (const auto& callee : bots::read_callees(*party.calling, ""))
+  if (party.awaited->deadline < bots::no_deadline)
+    to.until_ms = value(party.awaited->deadline);
+  for (const auto& callee : party.awaited->callee_addresses(""))
     to.waits_for.push_back("call " + (callee.bot.empty() ? "" : callee.bot + "/") + readable_key(callee.actor));
-  std::istringstream lines{*party.calling};
-  for (std::string line; std::getline(lines, line);)
-    if (line.starts_with(bots::signal_type_line))
-      to.waits_for.push_back("signal " + line.substr(bots::signal_type_line.size()));
+  for (const auto& type : party.awaited->signals.types)
+    to.waits_for.push_back("signal " + type);
   add_awaited_steps(txn, key, party, to);
   if (const auto count = to.waits_for.size(); count > awaited_shown_max) {
     to.waits_for.resize(awaited_shown_max);
@@ -101,8 +101,8 @@ invocation_state find_invocation_state(const storage::read_txn& txn, const stora
   using enum invocation_state;
   if (const auto state = storage::read_invocation_status(txn, key).current().state; state != unknown)
     return state;
-  const auto awaited = read_party(txn, key.bot, key.user).calling;
-  return !awaited ? waiting : awaited->empty() ? sleeping : calling;
+  const auto awaited = read_party(txn, key.bot, key.user).awaited;
+  return !awaited ? waiting : awaited->callees.empty() ? sleeping : calling;
 }
 
 std::optional<admin::invocations::entry> describe_invocation(const storage::read_txn& txn,
@@ -151,7 +151,9 @@ void add_journal_events(const storage::read_txn& txn, const storage::invocation_
   if (!invocation || (key.letter == 0 && status.current().id != status.wait.id))
     return;
   const auto first = invocation->steps - std::min<std::size_t>(invocation->steps, journal_events_max);
-  for (const auto read = load_journal(*invocation, rows_of_actor(txn, key), first); const auto& step : read.steps) {
+  const journal_owner owner{key.bot, key.user, storage::find_actor_name(txn, key.bot, key.user)};
+  for (const auto read = load_journal(owner, *invocation, rows_of_actor(txn, key), first);
+       const auto& step : read.steps) {
     const auto request = bots::read_request(step.request);
     to.journal.push_back({value(request.now), journal_event_of(request.cause, first == 0 && to.journal.empty())});
     for (const auto& each : request.outside)

@@ -14,7 +14,8 @@ namespace {
 
 journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user,
                        const storage::invocation_row& invocation) {
-  return load_journal(invocation, [&](const std::string& from, const auto& visit) {
+  const journal_owner owner{bot, user, storage::find_actor_name(txn, bot, user)};
+  return load_journal(owner, invocation, [&](const std::string& from, const auto& visit) {
     storage::scan_actor_rows(txn, {bot, user, from}, visit);
   });
 }
@@ -85,7 +86,7 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
                                             const storage::dead_letter_found& letter) {
   if (bots::is_rejection(letter.row.error))
     return letter.row.error;
-  if (letter.row.error == bots::killed_error && letter.row.cause.timer == cancel_timer)
+  if (letter.row.error == bots::killed_error && letter.row.cause.timer.is<timers::cancellation>())
     return "the kill has ended its wait; check what it has done, and drop this letter. A new request repeats its "
            "finished steps";
   if (letter.row.cause.what == bot_cause::kind::sealed)
@@ -101,11 +102,12 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
   const auto steps = stored_journal(txn, bot, user, invocation).steps;
   if (has_journal && is_tell_or_call(cause))
     content.what = bots::as_signal(std::get<bots::actor_mail>(content.what), 0);
-  const auto start = bots::decide_turn_start(content.what, {.is_retry = true,
-                                                            .is_deadline = has_journal && cause.timer == deadline_timer,
-                                                            .has_journal = has_journal,
-                                                            .last_step = steps.empty() ? nullptr : &steps.back(),
-                                                            .is_cancelled = has_journal});
+  const auto start =
+      bots::decide_turn_start(content.what, {.is_retry = true,
+                                             .is_deadline = has_journal && cause.timer.is<timers::wait_deadline>(),
+                                             .has_journal = has_journal,
+                                             .last_step = steps.empty() ? nullptr : &steps.back(),
+                                             .is_cancelled = has_journal});
   return start.what == bots::turn_start::kind::is_rejected ? std::optional{std::string{start.error}} : std::nullopt;
 }
 
@@ -139,8 +141,9 @@ std::uint64_t find_turn_to_abort(const storage::read_txn& txn, const permalink& 
   if (conversation.attempts == 0)
     return 0;
   const auto suspended = storage::read_open_work(txn, bot, user).suspended;
-  const bool can_be_told = suspended && suspended->steps > 0 &&
-                           !storage::get<storage::table::bot_timer_names>(txn, {bot, user, std::string{cancel_timer}});
+  const bool can_be_told =
+      suspended && suspended->steps > 0 &&
+      !storage::get<storage::table::bot_timer_names>(txn, {bot, user, timer_name{timers::cancellation{}}.stored()});
   return can_be_told ? 0 : conversation.turn + 1;
 }
 
@@ -155,7 +158,7 @@ status explain_cancellation(const storage::read_txn& txn, const permalink& bot, 
                                "dead letter as soon as its actor runs");
   if (code != ec::already_exists)
     return code == ec::ok ? status{} : fail(code, "nothing was cancelled");
-  const std::string name{cancel_timer};
+  const auto name = timer_name{timers::cancellation{}}.stored();
   const auto pending = storage::get<storage::table::bot_timer_names>(txn, {bot, user, name});
   const auto timer =
       pending ? storage::get<storage::table::bot_timers>(txn, {bot, pending->due, user, name}) : std::nullopt;

@@ -18,9 +18,9 @@ std::string rule_text(const bots::recurrence& rule) {
                                    : std::to_string(rule.every_ms) + " ms");
 }
 
-admin::bots::timer describe_timer(const std::string& name, wall_ms due, const row_scan& rows) {
+admin::bots::timer describe_timer(const timer_name& name, wall_ms due, const row_scan& rows) {
   admin::bots::timer out{.name = shown_timer_name(name), .due_ms = value(due)};
-  if (is_delayed_tell(name)) {
+  if (name.is<timers::delayed_tell>()) {
     if (const auto mail = find_parked_tell(name, rows).mail; !mail.actor.empty()) // otherwise it was erased
       out.from = (mail.bot.empty() ? "" : mail.bot + "/") + mail.actor;
   } else if (const auto origin = find_timer_origin(name, due, rows); origin && origin->repeat) {
@@ -31,13 +31,16 @@ admin::bots::timer describe_timer(const std::string& name, wall_ms due, const ro
 
 } // namespace
 
-std::string shown_timer_name(std::string_view name) {
-  return std::string{name == deadline_timer  ? bots::call_timer
-                     : name == ask_timer     ? "signet:ask"
-                     : name == cancel_timer  ? "signet:cancel"
-                     : is_step_timer(name)   ? "signet:step"
-                     : is_delayed_tell(name) ? "signet:tell"
-                                             : name};
+std::string shown_timer_name(const timer_name& name) {
+  if (!name.is_of_node())
+    return name.stored();
+  if (name.is<timers::question_timeout>())
+    return "signet:ask";
+  if (name.is<timers::cancellation>())
+    return "signet:cancel";
+  if (name.is<timers::delayed_tell>())
+    return "signet:tell";
+  return name.is_of_step() ? "signet:step" : std::string{bots::call_timer};
 }
 
 std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
@@ -50,10 +53,11 @@ std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const 
       txn, storage::encode_key(storage::bot_user_key{bot, user}), [&](const auto& key, const storage::due_row& timer) {
         if (key.bot != bot || key.user != user)
           return false;
-        if (key.name == deadline_timer && timer.due == bots::no_deadline)
+        const timer_name name{key.name};
+        if (name.is<timers::wait_deadline>() && timer.due == bots::no_deadline)
           return true;
-        if (++(is_delayed_tell(key.name) ? tells : others) <= timers_shown_max)
-          out.push_back(describe_timer(key.name, timer.due, rows));
+        if (++(name.is<timers::delayed_tell>() ? tells : others) <= timers_shown_max)
+          out.push_back(describe_timer(name, timer.due, rows));
         return others < timers_shown_max;
       });
   return out;

@@ -227,6 +227,12 @@ void bot_core::on(bot_changed&&) {
   hosts_.choose_releases_again();
 }
 
+void bot_core::on(bot_retries_ordered&& event) {
+  if (phase_ == phase::working)
+    for (const auto letter : event.letters)
+      queue_.find_retry(letter);
+}
+
 void bot_core::on(bot_presence&& event) {
   if (phase_ == phase::working)
     queue_.came_or_went(event.user);

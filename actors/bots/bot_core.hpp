@@ -42,6 +42,7 @@ private:
   void on(bot_leads&& event);
   void on(bot_woken&& event);
   void on(bot_changed&& event);
+  void on(bot_retries_ordered&& event);
   void on(bot_answered&& event);
   void on(bot_presence&& event);
   void on(bot_tick&& event);

@@ -115,7 +115,9 @@ bot_actor::behavior_type bot_state::make_behavior() {
             wake_.lower();
             feed(bot_woken{});
           },
-          [this](const identity_changed&) {
+          [this](const identity_changed& change) {
+            if (!change.retried_letters.empty())
+              return feed(bot_retries_ordered{change.retried_letters});
             feed(bot_changed{});
             watch_sessions();
           },

@@ -59,7 +59,7 @@ public:
       const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
       if (turn.user == user_)
         take_checkpoints(turn);
-      if (turn.user == user_ && turn.what != bot_turn::outcome::failed &&
+      if (turn.user == user_ && turn.is_final() &&
           !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.for_turns(),
                  entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_}))
         return false;
@@ -151,7 +151,7 @@ private:
     if (std::exchange(counted_, found.turn.number) + 1 != found.turn.number)
       memory_gone_ = true;
     const auto& cause = found.turn.cause;
-    if (cause.what == bot_cause::kind::timer && cause.timer != cancel_timer && !payloads_.contains({cause.timer, cause.due}))
+    if (cause.what == bot_cause::kind::timer && !cause.timer.is<timers::cancellation>() && !payloads_.contains({cause.timer, cause.due}))
       timers_gone_.emplace(cause.timer, cause.due);
     past_turn out;
     out.index = found.index;
@@ -226,11 +226,17 @@ private:
         if (const auto& row = next->second; !storage::is_erased(txn, row.about) && !visit({row.key, row.about, {row.value.json, row.value.data}}))
           return;
     };
-    if (is_delayed_tell(turn.cause.timer)) {
+    if (turn.cause.timer.is<timers::delayed_tell>()) {
       const auto& mail = to.cause.emplace<bots::actor_mail>(find_parked_tell(turn.cause.timer, rows).mail);
       if (mail.type.empty() || storage::is_erased(txn, mail.about))
         return false;
-    } else if (is_step_outcome(turn.cause.timer)) {
+    } else if (turn.continues_step()) {
+      auto recorded = find_continued_request(turn);
+      if (!recorded)
+        return false;
+      to.cause = std::move(recorded->cause);
+      to.seed = recorded->seed;
+    } else if (turn.cause.timer.is<timers::step_outcome>()) {
       if (to.cause.emplace<bots::actor_mail>(find_step_outcome(turn.cause.timer, rows)).type.empty())
         return false;
     } else {
@@ -240,10 +246,10 @@ private:
     if (!turn.marks.resumes)
       return true;
     const auto retried = retried_by(turn);
-    auto resumed = load_journal((retried && retried->steps > 0 ? retried : work_.suspended).value_or(storage::invocation_row{}), rows);
+    auto resumed = load_journal({bot_, user_, to.actor}, (retried && retried->steps > 0 ? retried : work_.suspended).value_or(storage::invocation_row{}), rows);
     if (is_tell_or_call(turn.cause))
       to.cause = bots::as_signal(std::get<bots::actor_mail>(to.cause), resumed.last_number);
-    else if (is_step_outcome(turn.cause.timer))
+    else if (turn.cause.timer.is<timers::step_outcome>())
       std::get<bots::actor_mail>(to.cause).call = resumed.last_number;
     name_resumption(resumed, to.cause, to.timer_id);
     to.journal = std::move(resumed.steps);
@@ -288,7 +294,7 @@ private:
     for (auto& mail : from.mail)
       mail.deadline = bots::without_delay(mail.deadline, delay_ms);
     for (auto& timer : from.timers)
-      if (timer.due && timer.name == program_deadline_timer && turn.marks.journal == journal_change::unchanged)
+      if (timer.due && timer.name == bots::call_timer && turn.marks.journal == journal_change::unchanged)
         timer.due = bots::without_delay(*timer.due, delay_ms);
   }
 
@@ -300,8 +306,8 @@ private:
     if (turn.state)
       out.state = bots::state_value{turn.state->json, turn.state->data};
     for (const auto& timer : turn.timers)
-      if (!is_timer_of_node(timer.name) && !is_next_run(turn, timer))
-        out.timers.push_back({timer.name, value(timer.due) == 0 ? std::nullopt : std::optional{timer.due},
+      if (!timer.name.is_of_node() && !is_next_run(turn, timer))
+        out.timers.push_back({timer.name.stored(), value(timer.due) == 0 ? std::nullopt : std::optional{timer.due},
                               renumber_callback(timer.name, timer.payload, turn.number)});
     for (const auto& call : turn.outside)
       out.outside.push_back({call.name, std::string{as_text(call.answer)}});
@@ -360,8 +366,8 @@ private:
   std::uint64_t epoch_ = 0, counted_ = 0, without_handler_ = 0;
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer
-  std::map<std::pair<std::string, wall_ms>, bytes> payloads_;
-  std::set<std::pair<std::string, wall_ms>> timers_gone_;
+  std::map<std::pair<timer_name, wall_ms>, bytes> payloads_;
+  std::set<std::pair<timer_name, wall_ms>> timers_gone_;
   bool memory_gone_ = false;
   std::map<std::string, bots::table_row> rows_;
   bot_settings settings_;

@@ -16,6 +16,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/attachments.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -34,6 +35,12 @@ bot_standing standing_of(const storage::read_txn& txn, const permalink& who) {
 } // namespace
 
 bot_standing stored_bot::bot() { return standing_of(store_.read(), who_); }
+
+std::uint32_t stored_bot::level() {
+  if (level_ < level_newest)
+    level_ = storage::find_level(store_.read());
+  return level_;
+}
 
 std::optional<bot_standing> stored_bot::bot_named(const std::string& name) {
   const auto txn = store_.read();
@@ -136,7 +143,7 @@ std::vector<permalink> stored_bot::arrivals(inbox_position& seen, std::size_t ru
 std::vector<bot_reads::due> stored_bot::timers(const std::optional<due>& from, wall_ms until, std::size_t max) {
   std::optional<storage::bot_timer_key> first;
   if (from)  // the first key behind it: no name holds a zero byte
-    first = storage::bot_timer_key{who_, from->at, from->user, from->name + '\0'};
+    first = storage::bot_timer_key{who_, from->at, from->user, from->name.stored() + '\0'};
   std::vector<due> out;
   for (auto& each : storage::read_due_timers(store_.read(), who_, first, until, max))
     out.push_back({each.key.user, std::move(each.key.name), each.key.due});
@@ -155,9 +162,9 @@ std::vector<storage::bot_seal_found> stored_bot::seals(const std::optional<stora
 }
 bool stored_bot::waits_for_seals() { return storage::waits_for_tree_head(store_.read(), who_); }
 
-std::vector<bot_reads::retry> stored_bot::retries(std::size_t max) {
+std::vector<bot_reads::retry> stored_bot::retries(std::uint64_t first, std::size_t max) {
   std::vector<retry> out;
-  for (auto& each : storage::read_letter_retries(store_.read(), who_, max)) {
+  for (auto& each : storage::read_letter_retries(store_.read(), who_, max, first)) {
     each.row.cause.letter = each.number;
     out.push_back({each.row.user, std::move(each.row.cause)});
   }
@@ -258,24 +265,24 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
   switch (cause.what) {
     case bot_cause::kind::message: out.what = message(txn, cause.position, with_signature); break;
     case bot_cause::kind::timer: {
-      bots::timer_fired timer{is_timer_of_node(cause.timer) ? std::string{bots::call_timer} : cause.timer, cause.due, {}};
+      bots::timer_fired timer{cause.timer.is_of_node() ? std::string{bots::call_timer} : cause.timer.stored(), cause.due, {}};
       if (cause.letter != 0) {
         if (auto letter = storage::find_dead_letter(txn, who_, cause.letter))
           timer.payload = std::move(letter->payload);
-      } else if (auto payload = storage::get<storage::table::bot_timers>(txn, {who_, cause.due, user, cause.timer})) {
+      } else if (auto payload = storage::get<storage::table::bot_timers>(txn, {who_, cause.due, user, cause.timer.stored()})) {
         timer.payload = to_bytes(payload->raw);
       }
       const auto stored_rows = [&](const std::string& from, const auto& visit) { storage::scan_actor_rows(txn, {who_, user, from}, visit); };
-      if (is_delayed_tell(cause.timer)) {
+      if (cause.timer.is<timers::delayed_tell>()) {
         out.what = without_erased_person(txn, find_parked_tell(cause.timer, stored_rows).mail);
         break;
       }
-      if (is_step_outcome(cause.timer)) {
+      if (cause.timer.is<timers::step_outcome>()) {
         out.what = find_step_outcome(cause.timer, stored_rows);
         out.follows_retry = true;  // nobody needs to be told if it comes too late
         break;
       }
-      if (cause.timer == cancel_timer) {
+      if (cause.timer.is<timers::cancellation>()) {
         auto& mail = out.what.emplace<bots::actor_mail>(bots::cancellation());
         mail.call = number_in(timer.payload);
         break;

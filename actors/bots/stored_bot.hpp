@@ -17,6 +17,7 @@ public:
   stored_bot(const storage::environment& store, permalink who, public_key signs) : store_{store}, who_{who}, signs_{signs} {}
 
   bot_standing bot() override;
+  std::uint32_t level() override;
   storage::conversation_row conversation(const permalink& user) override;
   std::vector<inbox_position> queue(const permalink& user, inbox_position after, std::size_t max) override;
   std::vector<permalink> users_waiting(const permalink& after, std::size_t max) override;
@@ -28,7 +29,7 @@ public:
   std::vector<permalink> users_moved(const permalink& after, std::size_t max) override;
   std::vector<storage::bot_seal_found> seals(const std::optional<storage::bot_seal_found>& from, std::size_t max) override;
   bool waits_for_seals() override;
-  std::vector<retry> retries(std::size_t max) override;
+  std::vector<retry> retries(std::uint64_t first, std::size_t max) override;
   std::vector<bot_outside_call> outside_of(std::uint64_t letter) override;
   std::optional<bot_standing> bot_named(const std::string& name) override;
   bot_party party(const permalink& bot, const permalink& user) override;
@@ -56,6 +57,7 @@ private:
   const storage::environment& store_;
   permalink who_;
   public_key signs_;
+  std::uint32_t level_ = 0;  // when it was read last
   /// Batches whose messages are being handled, the one used last first: each is read and checked once, not for each message.
   std::list<std::pair<log_index, loaded_batch>> batches_;
   std::unordered_map<std::uint64_t, decltype(batches_)::iterator> batches_at_;

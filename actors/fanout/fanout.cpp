@@ -54,6 +54,7 @@ void fanout_state::read_on() {
     return;
   }
   std::unordered_set<permalink, id_hash> inboxes, identities;
+  std::unordered_map<permalink, std::vector<std::uint64_t>, id_hash> retries;
   sessions_changed sessions;
   {
     auto txn = store_->read();
@@ -72,7 +73,10 @@ void fanout_state::read_on() {
         continue;
       auto found = news_of(record->payload, cursor_, !followers_.empty());
       inboxes.insert(found.inboxes.begin(), found.inboxes.end());
-      identities.insert(found.identities.begin(), found.identities.end());
+      if (found.retried_letter != 0)
+        retries[found.identities.front()].push_back(found.retried_letter);
+      else
+        identities.insert(found.identities.begin(), found.identities.end());
       if (found.concerns_all_bots)
         for (const auto& each : storage::read_bots(txn))
           identities.insert(each.bot);
@@ -86,11 +90,13 @@ void fanout_state::read_on() {
     wake(who, cursor_, false);
   for (const auto& who : identities)
     wake(who, cursor_, true);
+  for (const auto& [bot, letters] : retries)
+    wake(bot, cursor_, true, letters);
   if (cursor_ < applied_)
     self_->send(self_, log_advanced{applied_});
 }
 
-void fanout_state::wake(const permalink& who, log_index index, bool identity) {
+void fanout_state::wake(const permalink& who, log_index index, bool identity, const std::vector<std::uint64_t>& retried_letters) {
   auto found = followers_.find(who);
   if (found == followers_.end())
     return;
@@ -100,7 +106,7 @@ void fanout_state::wake(const permalink& who, log_index index, bool identity) {
       continue;
     ++wakes_;
     if (identity)
-      caf::anon_send(one.handle, identity_changed{index});
+      caf::anon_send(one.handle, identity_changed{index, retried_letters});
     else
       caf::anon_send(one.handle, inbox_advanced{index});
   }

@@ -29,7 +29,7 @@ public:
 private:
   void read_on();
   void forget(const permalink& who, const caf::actor_addr& follower);
-  void wake(const permalink& who, log_index index, bool identity);
+  void wake(const permalink& who, log_index index, bool identity, const std::vector<std::uint64_t>& retried_letters = {});
 
   fanout_actor::pointer self_;
   const storage::environment* store_ = nullptr;

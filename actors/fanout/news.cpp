@@ -24,7 +24,10 @@ struct news_reader {
     out.inboxes.emplace_back();
     out.identities.push_back(what.bot);
   }
-  void operator()(const bot_order_given& what) const { out.identities.push_back(what.bot); }
+  void operator()(const bot_order_given& what) const {
+    out.identities.push_back(what.bot);
+    out.retried_letter = what.what == bot_order_given::kind::retry ? what.number : 0;
+  }
   void operator()(const watch_grant& what) const { out.identities.push_back(what.watcher); }
   void operator()(const roster_change& what) const {
     if (what.what == roster_change::kind::ban)

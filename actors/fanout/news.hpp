@@ -13,6 +13,7 @@ struct news {
   std::vector<permalink> identities;  ///< a new version was published, or a bot was deployed or given an order, or who may watch has
                                       ///< changed
   std::vector<session_changed> sessions;
+  std::uint64_t retried_letter = 0;  ///< the entry only orders the retry of this dead letter of the bot in `identities`
   bool concerns_all_bots = false;  ///< a person was erased, which may have ended waits of their handlers
 };
 /// `entry`: a serialised LogEntry from the log. Bytes that are none are no news. May name an inbox that got nothing (a

@@ -13,11 +13,11 @@ bool is_callback_open(const storage::read_txn& txn, const permalink& bot, std::s
   using namespace storage;
   const auto callback = parse_callback_token(token);
   const auto timer =
-      callback ? get<table::bot_timer_names>(txn, {bot, callback->actor, callback->timer}) : std::nullopt;
+      callback ? get<table::bot_timer_names>(txn, {bot, callback->actor, callback->timer.stored()}) : std::nullopt;
   if (!timer || timer->due <= now)
     return false;
   const auto invocation = read_invocation_status(txn, {bot, callback->actor}).wait.id;
-  const auto payload = get<table::bot_timers>(txn, {bot, timer->due, callback->actor, callback->timer});
+  const auto payload = get<table::bot_timers>(txn, {bot, timer->due, callback->actor, callback->timer.stored()});
   return payload && find_callback_type(payload->raw, invocation);
 }
 

@@ -63,11 +63,20 @@ void otlp_batch::add(const storage::read_txn& txn, const committed_content& entr
   const auto bot = storage::find_bot(txn, entry.bot).value_or(storage::bot_row{}).name;
   for (const auto& turn : entry.turns) {
     if (const auto context = turn.trace_of_children();
-        context.origin.is_zero() || !context.is_sampled || turn.is_begin_record())
+        context.origin.is_zero() || !context.is_sampled || turn.is_checkpoint())
       continue;
     const auto actor = storage::find_actor_name(txn, entry.bot, turn.user);
-    spans_[bot].push_back(otlp_span(actor.empty() ? "user" : actor.substr(0, actor.find('/')), turn));
-    ++size_;
+    const auto add_span = [&](const bot_turn& of) {
+      spans_[bot].push_back(otlp_span(actor.empty() ? "user" : actor.substr(0, actor.find('/')), of));
+      ++size_;
+    };
+    if (turn.continues_step()) {
+      const auto [step, handler] = split_for_traces(turn);
+      add_span(step);
+      add_span(handler);
+    } else {
+      add_span(turn);
+    }
   }
 }
 

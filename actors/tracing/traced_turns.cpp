@@ -28,7 +28,7 @@ row_scan rows_in(const bot_turn& turn) {
 
 /// Nothing: the step gets another attempt.
 std::optional<bots::actor_mail> outcome_of_step(const bot_turn& turn) {
-  const auto timer = std::ranges::find_if(turn.timers, is_step_outcome, &bot_timer::name);
+  const auto timer = std::ranges::find_if(turn.timers, &timer_name::is<timers::step_outcome>, &bot_timer::name);
   return timer == turn.timers.end() ? std::nullopt : std::optional{find_step_outcome(timer->name, rows_in(turn))};
 }
 
@@ -43,19 +43,19 @@ std::string label_of_mail(const bot_mail& mail) {
   return kind + (content.type.empty() ? std::string{deleted_note} : mail.head.answers() ? "" : " " + content.type);
 }
 
-std::string label_of_timer(const std::string& timer) {
-  if (timer == cancel_timer)
+std::string label_of_timer(const timer_name& timer) {
+  if (timer.is<timers::cancellation>())
     return "cancellation";
-  if (is_step_outcome(timer))
+  if (timer.is_of_step())
     return "result of a step";
-  if (is_delayed_tell(timer))
+  if (timer.is<timers::delayed_tell>())
     return "delayed tell";
-  return is_timer_of_node(timer) ? "end of a sleep or timeout" : "timer " + timer;
+  return timer.is_of_node() ? "end of a sleep or timeout" : "timer " + timer.stored();
 }
 
 std::string outcome_of_turn(const bot_turn& turn) {
   const auto& span = turn.span.value();
-  if (turn.is_begin_record())
+  if (turn.is_checkpoint())
     return "running";
   if (turn.what == bot_turn::outcome::failed)
     return "failed";
@@ -79,7 +79,8 @@ public:
     std::uint32_t leaf = 0;
     for (std::uint16_t position = 0; const auto& turn : committed->turns) {
       if (turn.span && filter_.matches(*turn.span)) {
-        const auto number = add_turn(committed->bot, turn);
+        const auto number =
+            turn.continues_step() ? add_continued_step(committed->bot, turn) : add_turn(committed->bot, turn);
         if (record.entry.left && record.entry.left->items.contains(position))
           turns_[number].row.label += deleted_note;
         add_mail(number, turn, {record.index, static_cast<std::uint16_t>(item)});
@@ -115,6 +116,16 @@ private:
 
   std::string name_of_bot(const permalink& bot) const {
     return storage::find_bot(txn_, bot).value_or(storage::bot_row{}).name;
+  }
+
+  /// Shows the step and its turn apart, and returns the number of the turn.
+  std::size_t add_continued_step(const permalink& bot, const bot_turn& continued) {
+    auto [step, turn] = split_for_traces(continued);
+    step.attempt = 0; // the two share the number of one turn
+    add_turn(bot, step);
+    if (const auto entry = journal_entry_in(turn, turn.cause.timer.step().invocation); turn.marks.keeps_wait)
+      steps_[{bot, turn.user, turn.cause.timer}] = {entry ? entry->step_name : ""};
+    return add_turn(bot, turn);
   }
 
   /// Of several records for one attempt, the last one counts. The others are checkpoints, or apply has refused them.
@@ -163,7 +174,7 @@ private:
 
   void add_steps(traced_turn& to, const bot_turn& turn) {
     for (const auto& timer : turn.timers)
-      if (is_step_timer(timer.name) && !is_step_outcome(timer.name))
+      if (timer.name.is<timers::step_attempt>())
         steps_[{to.bot, turn.user, timer.name}] = find_step_note(timer.name, rows_in(turn));
     if (to.span.what != turn_span::role::step)
       return;
@@ -225,10 +236,19 @@ private:
   std::map<std::tuple<permalink, permalink, std::uint64_t, std::uint32_t>, std::size_t> numbers_;
   std::map<std::size_t, log_index> newest_record_;
   std::map<mail_place, traced_mail> mail_;
-  std::map<std::tuple<permalink, permalink, std::string>, step_note> steps_;
+  std::map<std::tuple<permalink, permalink, timer_name>, step_note> steps_;
 };
 
 } // namespace
+
+std::pair<bot_turn, bot_turn> split_for_traces(const bot_turn& continued) {
+  std::pair out{without_continuation(continued), continued};
+  auto& span = out.second.span.value();
+  span.started = std::min(out.first.span.value().ended, span.ended);
+  if (continued.marks.keeps_wait)
+    span.wait = invocation_state::running;
+  return out;
+}
 
 bool has_step_failed(const bot_turn& turn) {
   const auto outcome = outcome_of_step(turn);

@@ -22,5 +22,7 @@ traced_turns read_traced_turns(const storage::read_txn& txn, const trace_filter&
 
 /// Whether a turn with the role of a step records a failure of that step.
 bool has_step_failed(const bot_turn& turn);
+/// A turn that continues a step has two spans: that of the step, and that of its handler.
+std::pair<bot_turn, bot_turn> split_for_traces(const bot_turn& continued);
 
 } // namespace signet

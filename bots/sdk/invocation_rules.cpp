@@ -155,13 +155,12 @@ actor_mail refusal_of(const actor_mail& call, std::string_view sentence) {
           .body = to_bytes(as_bytes(sentence))};
 }
 
-journal_step make_step(turn_request request, const turn_result& result) {
-  journal_step out{{}, result.journal->awaits, result.journal->fingerprint, result.journal->keeps_state};
+turn_request request_to_record(turn_request request, const turn_result& result, std::vector<table_row>& read) {
   for (auto& range : request.rows)
-    std::ranges::move(std::exchange(range.rows, {}), std::back_inserter(out.rows));
-  std::ranges::sort(out.rows, {}, &table_row::key);
+    std::ranges::move(std::exchange(range.rows, {}), std::back_inserter(read));
+  std::ranges::sort(read, {}, &table_row::key);
   const auto same_key = [](const table_row& a, const table_row& b) { return a.key == b.key; };
-  out.rows.erase(std::unique(out.rows.begin(), out.rows.end(), same_key), out.rows.end());
+  read.erase(std::unique(read.begin(), read.end(), same_key), read.end());
   request.id = 0;
   request.contract = 1;
   request.begun = request.moved = request.checkpoints = false;
@@ -170,9 +169,14 @@ journal_step make_step(turn_request request, const turn_result& result) {
   request.config.clear(); // it holds secrets
   request.journal.clear();
   request.outside = result.outside;
-  if (!out.has_state)
+  if (!result.journal->keeps_state)
     request.state = {};
-  out.request = to_line(request);
+  return request;
+}
+
+journal_step make_step(turn_request request, const turn_result& result) {
+  journal_step out{{}, result.journal->awaits, result.journal->fingerprint, result.journal->keeps_state};
+  out.request = to_line(request_to_record(std::move(request), result, out.rows));
   return out;
 }
 

@@ -86,6 +86,8 @@ actor_mail cancellation();
 /// What the caller receives in place of an answer.
 actor_mail refusal_of(const actor_mail& call, std::string_view sentence);
 
+/// What a journal keeps of a request that has this result. The rows of its ranges are moved to `read`, rising.
+turn_request request_to_record(turn_request request, const turn_result& result, std::vector<table_row>& read);
 /// The step of a turn that suspends.
 journal_step make_step(turn_request request, const turn_result& result);
 std::size_t size_of(const journal_step& step);

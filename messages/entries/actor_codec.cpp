@@ -2,6 +2,8 @@
 
 #include "messages/envelope/canonical.hpp"
 
+#include <cassert>
+
 namespace signet {
 namespace {
 
@@ -43,12 +45,36 @@ struct part_reader {
   }
 };
 
+/// A checkpoint is stored as a failed turn with the second of these.
+enum class stored_journal_change : std::uint8_t { unchanged, checkpoint, suspends, ends };
+
+stored_journal_change journal_change_to_store(const bot_turn& turn) {
+  switch (turn.marks.journal) {
+    case journal_change::suspends: return stored_journal_change::suspends;
+    case journal_change::ends: return stored_journal_change::ends;
+    case journal_change::unchanged: break;
+  }
+  return turn.is_checkpoint() ? stored_journal_change::checkpoint : stored_journal_change::unchanged;
+}
+
+/// False: it does not fit the outcome of the turn.
+bool take_journal_change(stored_journal_change stored, bot_turn& turn) {
+  switch (stored) {
+    case stored_journal_change::unchanged: return true;
+    case stored_journal_change::checkpoint:
+      return std::exchange(turn.what, bot_turn::outcome::checkpoint) == bot_turn::outcome::failed;
+    case stored_journal_change::suspends: turn.marks.journal = journal_change::suspends; break;
+    case stored_journal_change::ends: turn.marks.journal = journal_change::ends; break;
+  }
+  return turn.what == bot_turn::outcome::done;
+}
+
 /// The structs of a turn cannot grow, so its span is stored like a row. No program can use this key.
 constexpr const char* span_row_key = "!span";
 
 void write_span(schema::TurnOfActor::Row::Builder to, const bot_turn& turn) {
   auto raw = encode(turn.span.value());
-  if (turn.what == bot_turn::outcome::failed)
+  if (!turn.is_final())
     append(raw, as_bytes(turn.trace));
   to.setKey(span_row_key);
   to.setValue(as_data(raw));
@@ -75,12 +101,39 @@ void write_place(schema::MailPlace::Builder out, const mail_place& place) {
   out.setAnswers(place.answers);
 }
 
+void write_continued_step(schema::AwaitedStep::Builder out, const bot_turn& turn) {
+  const auto step = turn.cause.timer.step();
+  assert(step.invocation == turn.span.value().invocation);
+  out.setWait(step.wait);
+  out.setIndex(step.index);
+  out.setDueMs(value(turn.cause.due));
+  out.setSpan(as_data(encode(turn.span.value())));
+}
+
+bool read_continued_step(schema::AwaitedStep::Reader in, bot_turn& turn) {
+  bytes_view raw{in.getSpan().begin(), in.getSpan().size()};
+  turn.span = take_turn_span(raw);
+  if (!turn.span || !raw.empty())
+    return false;
+  turn.cause.what = bot_cause::kind::timer;
+  turn.cause.timer = timers::step_attempt{{turn.span->invocation, in.getWait(), in.getIndex()}};
+  turn.cause.due = wall_ms{in.getDueMs()};
+  return true;
+}
+
 void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
-  out.setJournal(static_cast<std::uint8_t>(turn.marks.journal));
+  out.setJournal(static_cast<std::uint8_t>(journal_change_to_store(turn)));
   out.setResumes(turn.marks.resumes);
   out.setBegun(turn.marks.begun);
   out.setMoved(turn.marks.moved);
-  for (auto mail = turn.mail.begin(); auto to : out.initMail(static_cast<unsigned>(turn.mail.size()))) {
+  out.setKeepsWait(turn.marks.keeps_wait);
+  // Stored data: every other turn has its empty lists too, and a redacted record must be encoded as it was.
+  const bool is_continued = turn.continues_step();
+  const auto list_of = [&](auto init, std::size_t size) {
+    return size > 0 || !is_continued ? (out.*init)(static_cast<unsigned>(size)) : decltype((out.*init)(0)){};
+  };
+  using builder = schema::TurnOfActor::Builder;
+  for (auto mail = turn.mail.begin(); auto to : list_of(&builder::initMail, turn.mail.size())) {
     to.setBot(as_data(mail->bot.view()));
     to.setActor(mail->actor);
     to.setWhat(static_cast<std::uint8_t>(mail->head.what));
@@ -90,7 +143,7 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setContent(as_data(mail++->content));
   }
   for (auto row = turn.rows.begin();
-       auto to : out.initRows(static_cast<unsigned>(turn.rows.size()) + (turn.span ? 1 : 0))) {
+       auto to : list_of(&builder::initRows, turn.rows.size() + (turn.span && !is_continued ? 1 : 0))) {
     if (row == turn.rows.end()) {
       write_span(to, turn);
       break;
@@ -100,13 +153,12 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setJson(row->value.json);
     to.setValue(as_data(row++->value.data));
   }
-  for (auto read = turn.reads.begin(); auto to : out.initReads(static_cast<unsigned>(turn.reads.size()))) {
+  for (auto read = turn.reads.begin(); auto to : list_of(&builder::initReads, turn.reads.size())) {
     to.setFrom(read->from);
     to.setBefore(read->before);
     to.setRows(read++->rows);
   }
-  for (auto audience = turn.audiences.begin();
-       auto to : out.initAudiences(static_cast<unsigned>(turn.audiences.size()))) {
+  for (auto audience = turn.audiences.begin(); auto to : list_of(&builder::initAudiences, turn.audiences.size())) {
     bytes people;
     for (const auto& who : audience->people)
       append(people, who.view());
@@ -126,7 +178,7 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.rows.push_back(
         {read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
   });
-  read.good = read.good && take_span_row(turn);
+  read.good = read.good && (turn.span || take_span_row(turn));
   read.each(in.getReads(), [&](auto range) {
     turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()});
   });
@@ -134,15 +186,15 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.audiences.push_back({audience.getMessage(), read.people(audience.getPeople())});
     read.good = read.good && audience.getMessage() < turn.messages;
   });
-  turn.marks = {read.up_to(journal_change::ends, in.getJournal()), in.getResumes(), in.getBegun(), in.getMoved()};
-  if (turn.what == bot_turn::outcome::failed)
-    return read.good && (turn.marks != turn_marks{} || turn.span) && turn.marks.journal <= journal_change::begins &&
-           turn.mail.empty() && std::ranges::all_of(turn.rows, is_checkpoint_key, &bot_row_change::key) &&
-           turn.reads.empty();
+  turn.marks = {journal_change::unchanged, in.getResumes(), in.getBegun(), in.getMoved(), in.getKeepsWait()};
+  if (!take_journal_change(read.up_to(stored_journal_change::ends, in.getJournal()), turn) || !read.good)
+    return false;
+  if (!turn.is_final())
+    return (turn.is_checkpoint() || turn.marks != turn_marks{} || turn.span) && turn.mail.empty() &&
+           std::ranges::all_of(turn.rows, is_checkpoint_key, &bot_row_change::key) && turn.reads.empty();
   if (turn.what == bot_turn::outcome::set_aside)
-    return read.good && std::ranges::all_of(turn.rows, is_key_of_node, &bot_row_change::key) &&
-           turn.marks.journal == journal_change::unchanged;
-  return read.good && !turn.is_begin_record();
+    return std::ranges::all_of(turn.rows, is_key_of_node, &bot_row_change::key);
+  return !turn.marks.keeps_wait || turn.marks.journal == journal_change::suspends;
 }
 
 void write_settings(schema::BotOrdered::Builder out, const std::vector<bot_setting>& settings) {

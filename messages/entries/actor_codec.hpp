@@ -7,6 +7,9 @@
 namespace signet {
 
 void write_place(schema::MailPlace::Builder out, const mail_place& place);
+/// The cause and the span of a turn that continues a step.
+void write_continued_step(schema::AwaitedStep::Builder out, const bot_turn& turn);
+bool read_continued_step(schema::AwaitedStep::Reader in, bot_turn& turn);
 void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn);
 bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn);
 void write_settings(schema::BotOrdered::Builder out, const std::vector<bot_setting>& settings);

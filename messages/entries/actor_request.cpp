@@ -10,7 +10,6 @@
 namespace signet {
 namespace {
 
-constexpr std::string_view callback_timer_prefix = "signet:callback with the SHA-256 ";
 constexpr std::size_t callback_secret_bytes = 16, request_name_bytes_max = 128;
 
 bool is_request_line(std::string_view text, std::size_t bytes_max) {
@@ -65,17 +64,12 @@ std::optional<callback_address> parse_callback_token(std::string_view token) {
     return std::nullopt;
   const auto hashed = plain_sha256(as_bytes(token));
   return callback_address{permalink::from(bytes_view{*raw}.first(permalink::size)).value(),
-                          std::string{callback_timer_prefix} + to_hex(hashed.view().first(callback_secret_bytes))};
+                          timer_name::of_callback(hashed.view())};
 }
 
-bool is_callback_timer(std::string_view name) {
-  return name.starts_with(callback_timer_prefix) &&
-         name.size() == callback_timer_prefix.size() + 2 * callback_secret_bytes;
-}
-
-bytes renumber_callback(std::string_view timer, bytes_view payload, std::uint64_t number) {
+bytes renumber_callback(const timer_name& timer, bytes_view payload, std::uint64_t number) {
   const auto text = as_text(payload);
-  const auto space = is_callback_timer(timer) ? text.find(' ') : std::string_view::npos;
+  const auto space = timer.is<timers::callback_expiry>() ? text.find(' ') : std::string_view::npos;
   if (space == std::string_view::npos || text.size() - space - 1 > request_name_bytes_max)
     return to_bytes(payload);
   return to_bytes(as_bytes(std::to_string(number).append(text.substr(space))));

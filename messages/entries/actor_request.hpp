@@ -2,6 +2,7 @@
 // The message with which a client reaches a keyed actor (docs/protocol.md, 22). It is addressed to the bot, and the
 // node turns it into a call. Its body is a line of JSON, followed by the body for the handler.
 
+#include "messages/entries/timer_name.hpp"
 #include "messages/ids.hpp"
 #include "messages/util/json_struct.hpp"
 
@@ -35,13 +36,12 @@ result<actor_request> parse_actor_request(bytes_view message);
 /// holds a hash of the token, and whose time is the expiry.
 struct callback_address {
   permalink actor;
-  std::string timer;
+  timer_name timer;
 };
 std::optional<callback_address> parse_callback_token(std::string_view token);
-bool is_callback_timer(std::string_view name);
 /// The payload of that timer is a number, a space, and the type of the signal. A program gives the number of its turn,
 /// and the node stores the id of the invocation instead. This leaves the payloads of other timers unchanged.
-bytes renumber_callback(std::string_view timer, bytes_view payload, std::uint64_t number);
+bytes renumber_callback(const timer_name& timer, bytes_view payload, std::uint64_t number);
 /// Returns the type if the callback belongs to the invocation that is suspended now, which is 0 if there is none.
 std::optional<std::string> find_callback_type(bytes_view payload, std::uint64_t invocation);
 

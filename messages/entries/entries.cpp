@@ -156,7 +156,7 @@ bytes bot_started_entry(const permalink& bot, std::uint16_t rules) {
 namespace {
 
 void set(schema::BotTimer::Builder out, const bot_timer& timer) {
-  out.setName(text(timer.name));
+  out.setName(text(timer.name.stored()));
   out.setDueMs(value(timer.due));
   if (!timer.payload.empty())
     out.setPayload(octets(timer.payload));
@@ -184,10 +184,14 @@ void set(schema::BotTurn::Builder out, const bot_turn& turn) {
   out.setUser(octets(turn.user.view()));
   out.setNumber(turn.number);
   out.setAttempt(turn.attempt);
-  set(out.initCause(), turn.cause);
+  if (turn.continues_step())
+    write_continued_step(out.initCause().initStep(), turn);
+  else
+    set(out.initCause(), turn.cause);
   out.setRelease(value(turn.release));
   out.setNowMs(value(turn.now));
-  out.setSeed(octets(turn.seed.view()));
+  if (!turn.continues_step())
+    out.setSeed(octets(turn.seed.view()));
   if (!turn.outside.empty()) {
     auto calls = out.initOutside(static_cast<unsigned>(turn.outside.size()));
     for (unsigned i = 0; i < turn.outside.size(); ++i) {
@@ -214,6 +218,7 @@ void set(schema::BotTurn::Builder out, const bot_turn& turn) {
         done.setSeals(kj::arrayPtr(turn.seals.data(), turn.seals.size()));
       break;
     }
+    case bot_turn::outcome::checkpoint:
     case bot_turn::outcome::failed: out.initFailed().setError(text(turn.error)); break;
     case bot_turn::outcome::set_aside: {
       auto aside = out.initSetAside();
@@ -242,7 +247,7 @@ std::size_t size_of(const bot_turn& turn) {
   for (const auto& each : turn.outside)
     out += 64 + each.name.size() + each.answer.size();
   for (const auto& each : turn.timers)
-    out += 64 + each.name.size() + each.payload.size();
+    out += 64 + each.name.stored().size() + each.payload.size();
   for (const auto& each : turn.mail)
     out += 160 + each.actor.size() + each.content.size();
   for (const auto& each : turn.rows)

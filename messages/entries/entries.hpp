@@ -115,7 +115,7 @@ struct bot_cause {
   enum class kind : std::uint8_t { message, timer, online, offline, sealed, mail };
   kind what = kind::message;
   inbox_position position{};  ///< message
-  std::string timer;          ///< timer: its name
+  timer_name timer;           ///< timer
   wall_ms due{};              ///< timer
   std::uint64_t letter = 0;   ///< the dead letter that is tried again; 0: none
   std::uint64_t change = 0;   ///< online, offline: which one; the numbers rise
@@ -125,7 +125,7 @@ struct bot_cause {
 };
 /// Sets a timer of the conversation; due = 0: takes it away.
 struct bot_timer {
-  std::string name;
+  timer_name name;
   wall_ms due{};
   bytes payload;
   bool operator==(const bot_timer&) const = default;
@@ -146,7 +146,8 @@ struct bot_turn {
   digest seed;
   std::vector<bot_outside_call> outside;
 
-  enum class outcome : std::uint8_t { done, failed, set_aside };
+  /// A checkpoint is no attempt: it pins a running turn to its release, and from level 4 on its rows hold results of effects.
+  enum class outcome : std::uint8_t { done, failed, set_aside, checkpoint };
   outcome what = outcome::done;
   // done; messages, timers and mail also as the last word of what is set aside
   std::uint32_t messages = 0;           ///< of the batch, behind those of the turns before
@@ -168,9 +169,14 @@ struct bot_turn {
   // from level 4 on; a failed turn then also keeps its `trace`
   std::optional<turn_span> span{};
   trace_context trace_of_children() const { return span ? span->context : trace_context{}; }
-  bool is_begin_record() const { return marks.journal == journal_change::begins; }
+  bool is_checkpoint() const { return what == outcome::checkpoint; }
+  /// Whether its cause is dealt with. Otherwise the turn has another record.
+  bool is_final() const { return what == outcome::done || what == outcome::set_aside; }
+  /// From level 5 on: it records the outcome of a step together with the turn that this outcome causes. The log
+  /// holds that outcome and the seed only in its journal entry.
+  bool continues_step() const { return marks.resumes && cause.timer.is<timers::step_attempt>(); }
   bool has_more() const {
-    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} || span ||
+    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} || span || is_checkpoint() ||
            (what == outcome::set_aside && (messages > 0 || !timers.empty()));
   }
   bool operator==(const bot_turn&) const = default;

@@ -33,10 +33,9 @@ bool is_part(const program_content& what) {
 }
 
 bot_timer read_timer(field_reader& fields, schema::BotTimer::Reader in) {
-  bot_timer out{fields.text(in.getName(), deadline_timer.size()), wall_ms{in.getDueMs()},
+  bot_timer out{fields.text(in.getName(), stored_timer_name_bytes_max), wall_ms{in.getDueMs()},
                 fields.data(in.getPayload(), bot_timer_payload_bytes_max)};
-  fields.good = fields.good && !out.name.empty() && (out.name.size() <= bot_timer_name_bytes_max || is_timer_of_node(out.name) ||
-                                                     is_callback_timer(out.name));
+  fields.good = fields.good && out.name.is_valid();
   return out;
 }
 
@@ -63,6 +62,7 @@ bot_cause read_cause(field_reader& fields, schema::BotCause::Reader in) {
       out.seal = {log_index{sealed.getAsked()}, log_index{sealed.getIndex()}, sealed.getLeaf()};
       break;
     }
+    case schema::BotCause::STEP: break;  // see read_turn
     case schema::BotCause::MAIL:
       out.what = bot_cause::kind::mail;
       out.mail = {log_index{in.getMail().getIndex()}, in.getMail().getItem(), in.getMail().getAnswers()};
@@ -104,7 +104,10 @@ bot_turn read_turn(field_reader& fields, schema::BotTurn::Reader in) {
   out.cause = read_cause(fields, in.getCause());
   out.release = log_index{in.getRelease()};
   out.now = wall_ms{in.getNowMs()};
-  out.seed = fields.as<digest>(in.getSeed());
+  if (in.getCause().isStep())
+    fields.good = fields.good && read_continued_step(in.getCause().getStep(), out);
+  else
+    out.seed = fields.as<digest>(in.getSeed());
   std::size_t outside_bytes = 0;
   for (auto call : in.getOutside()) {
     out.outside.push_back({fields.text(call.getName(), event_text_bytes_max), fields.data(call.getAnswer(), bot_outside_bytes_max)});
@@ -133,6 +136,8 @@ bot_turn read_turn(field_reader& fields, schema::BotTurn::Reader in) {
     default: fields.good = false;
   }
   fields.good = fields.good && (!in.hasMore() || read_actor_parts(in.getMore(), out));
+  fields.good = fields.good && in.getCause().isStep() == out.continues_step() && (out.continues_step() || !out.marks.keeps_wait);
+  fields.good = fields.good && (!out.continues_step() || (out.what == bot_turn::outcome::done && out.cause.letter == 0));
   return out;
 }
 

@@ -190,10 +190,11 @@ struct TurnOfActor {
   audiences @5 :List(Audience);
   # From level 3 on; see turn_marks in messages/entries/invocation.hpp. These fields use padding. Redacted records are encoded again
   # by every node, so BotCommitted and the structs in it must never grow.
-  journal @6 :UInt8;         # unchanged, begins, suspends, ends
+  journal @6 :UInt8;         # unchanged, checkpoint (of a failed turn), suspends, ends
   resumes @7 :Bool;
   begun @8 :Bool;
   moved @9 :Bool;
+  keepsWait @10 :Bool;       # From level 5 on.
 
   struct Audience {
     message @0 :UInt32;      # Of this turn's share, from 0. Its recipient has all bits set.
@@ -226,9 +227,16 @@ struct BotCause {
     offline @3 :Void;
     sealed @6 :SealedMessage;
     mail @7 :MailPlace;      # From level 2 on.
+    step @8 :AwaitedStep;    # From level 5 on. The journal rows of the turn hold the outcome and the seed.
   }
   letter @4 :UInt64;         # Number of the dead letter that is tried again; 0: none.
   change @5 :UInt64;         # online, offline: which coming or going; the numbers rise. 0 in older logs.
+}
+struct AwaitedStep {
+  wait @0 :UInt32;
+  index @1 :UInt32;
+  dueMs @2 :UInt64;          # Of its attempt timer.
+  span @3 :Data;             # A turn_span, for the step and the turn together. It names the invocation.
 }
 struct MailPlace {
   index @0 :UInt64;          # Of the BotCommitted that has sent it.

@@ -98,10 +98,10 @@ void add_token(json& out, const token_claim& token) {
 
 json describe_turn(const bot_turn& turn, const describe_options& options) {
   static constexpr std::string_view causes[] = {"message", "timer", "online", "offline", "sealed", "mail"};
-  static constexpr std::string_view outcomes[] = {"done", "failed", "set_aside"};
+  static constexpr std::string_view outcomes[] = {"done", "failed", "set_aside", "begun"};
   json out{{"user", turn.user.hex()}, {"number", turn.number}, {"attempt", turn.attempt},
            {"cause", causes[static_cast<std::size_t>(turn.cause.what)]},
-           {"outcome", turn.is_begin_record() ? "begun" : outcomes[static_cast<std::size_t>(turn.what)]}};
+           {"outcome", outcomes[static_cast<std::size_t>(turn.what)]}};
   if (turn.marks.resumes)
     out["resumes"] = true;
   if (turn.marks.journal == journal_change::suspends)
@@ -109,7 +109,7 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
   if (turn.cause.what == bot_cause::kind::message)
     out["input"] = value(turn.cause.position);
   if (turn.cause.what == bot_cause::kind::timer)
-    out["timer"] = {{"name", turn.cause.timer}, {"due_ms", value(turn.cause.due)}};
+    out["timer"] = {{"name", turn.cause.timer.stored()}, {"due_ms", value(turn.cause.due)}};
   if (turn.cause.change != 0)
     out["change"] = turn.cause.change;
   if (turn.cause.what == bot_cause::kind::sealed)

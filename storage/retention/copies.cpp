@@ -49,7 +49,7 @@ bool has_overdue_timer(const read_txn& txn, const permalink& bot, const permalin
   scan<table::bot_timer_names>(txn, encode_key(bot_timer_name_key{bot, actor, "\x01"}),
                                [&](const bot_timer_name_key& key, const due_row& timer) {
                                  const bool is_ours = key.bot == bot && key.user == actor;
-                                 out = is_ours && timer.due <= now && !is_step_timer(key.name);
+                                 out = is_ours && timer.due <= now && !timer_name{key.name}.is_of_step();
                                  return is_ours && !out;
                                });
   return out;

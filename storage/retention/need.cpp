@@ -31,10 +31,10 @@ bool is_awaited_by_bot(redaction_plan& work, const past_record& record, const st
 bool names_kept_message(redaction_plan& work, const committed_content& entry) {
   std::map<log_index, past_record> read;
   return std::ranges::any_of(entry.turns, [&](const bot_turn& turn) {
-    const auto came = turn.cause.what == bot_cause::kind::message && turn.what != bot_turn::outcome::failed &&
-                              !is_erased(work.at.txn, turn.user)
-                          ? read_inbox(work.at.txn, entry.bot, turn.cause.position, 1, 1)
-                          : std::vector<inbox_slice>{};
+    const auto came =
+        turn.cause.what == bot_cause::kind::message && turn.is_final() && !is_erased(work.at.txn, turn.user)
+            ? read_inbox(work.at.txn, entry.bot, turn.cause.position, 1, 1)
+            : std::vector<inbox_slice>{};
     if (came.empty() || came.front().is_pruned())
       return false;
     if (!read.contains(came.front().index))

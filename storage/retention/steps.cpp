@@ -241,8 +241,7 @@ private:
       mark_for_revisit(txn_, record.index);
     for (std::size_t i = 0; entry && i < entry->turns.size(); ++i) {
       const auto& turn = entry->turns[i];
-      if (turn.cause.what != bot_cause::kind::message || turn.what == bot_turn::outcome::failed ||
-          is_erased(txn_, turn.user))
+      if (turn.cause.what != bot_cause::kind::message || !turn.is_final() || is_erased(txn_, turn.user))
         continue;
       if (work_.waits_for_bot(entry->bot, turn.user, turn.cause.position))
         look_again(record, due_kind::handled, standing_.rules.read);
@@ -258,8 +257,8 @@ private:
     auto& earlier = work_.at.earlier;
     for (const auto& timer : turn.timers)
       earlier.let_go(
-          table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name}),
-          [name = timer.name](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
+          table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name.stored()}),
+          [name = timer.name.stored()](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
     if (turn.what == bot_turn::outcome::done)
       return;
     earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}),
@@ -283,7 +282,7 @@ private:
         get<table::memory_sources>(txn_, {bot, turn.user}).value_or(index_row{index}).index == index)
       return true;
     return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) {
-      return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name}) ||
+      return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name.stored()}) ||
              work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) {
                return letter.cause.timer == timer.name && letter.cause.due == timer.due;
              });

@@ -16,7 +16,7 @@ void append_cause(bytes& out, const bot_cause& cause) {
                   : sealed                                 ? value(cause.seal.index)
                                                            : cause.change);
   append_u64(out, cause.letter);
-  append_field(out, as_bytes(cause.timer));
+  append_field(out, as_bytes(cause.timer.stored()));
   if (sealed) {
     append_u64(out, value(cause.seal.asked));
     append_u32(out, cause.seal.leaf);
@@ -70,9 +70,7 @@ std::vector<bot_outside_call> outside_field(reader& in) {
   return out;
 }
 
-bool is_timer_name(std::string_view name) {
-  return !name.empty() && (name.size() <= bot_timer_name_bytes_max || is_timer_of_node(name) || is_callback_timer(name));
-}
+bool is_timer_name(std::string_view name) { return timer_name{std::string{name}}.is_valid(); }
 
 } // namespace
 

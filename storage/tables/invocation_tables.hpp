@@ -51,6 +51,8 @@ struct invocation_status {
   invocation_phase wait{};
   log_index failed_at{};    ///< the record of the last failed attempt of `turn`
   std::uint64_t killed = 0; ///< the invocation that an operator has killed
+  /// From feature level 5 on, if it has only a wait. It is then stored as the byte 0xff and that phase.
+  bool is_short = false;
   const invocation_phase& current() const { return turn.is_open() ? turn : wait; }
   bool operator==(const invocation_status&) const = default;
   void encode(bytes& out) const;

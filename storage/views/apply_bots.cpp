@@ -97,13 +97,16 @@ void apply_bot_committed(applying& at, const committed_content& what, entry_resu
   // Stored data: logs below level 4, which refuse the turns of later levels.
   if (out.code != ec::malformed || (at.level == level_first && std::ranges::any_of(what.turns, &bot_turn::has_more)))
     return;
-  if (at.level < level_of_journals &&
-      std::ranges::any_of(what.turns, [](const bot_turn& turn) { return turn.marks != turn_marks{}; }))
+  if (at.level < level_of_journals && std::ranges::any_of(what.turns, [](const bot_turn& turn) {
+        return turn.marks != turn_marks{} || turn.is_checkpoint();
+      }))
     return;
   if (at.level < level_of_checkpoints && std::ranges::any_of(what.turns, [](const bot_turn& turn) {
-        return (turn.what == bot_turn::outcome::failed && !turn.rows.empty()) || turn.span ||
-               std::ranges::any_of(turn.timers, is_step_timer, &bot_timer::name);
+        return (!turn.is_final() && !turn.rows.empty()) || turn.span ||
+               std::ranges::any_of(turn.timers, &timer_name::is_of_step, &bot_timer::name);
       }))
+    return;
+  if (at.level < level_of_continued_steps && std::ranges::any_of(what.turns, &bot_turn::continues_step))
     return;
   std::optional<stored_batch> batch;
   if (!what.batch.empty()) {

@@ -115,9 +115,9 @@ bot_holdings count_holdings(const read_txn& txn, const permalink& bot) {
         value(key.last) - std::max(value(run.first) - 1, value(read_conversation(txn, bot, key.user).handled));
   });
   each_row_of<table::bot_timer_names>(txn, bot, [&](const bot_timer_name_key& key, const due_row&) {
-    if (!is_timer_of_node(key.name))
+    if (const timer_name name{key.name}; !name.is_of_node())
       ++out.timers;
-    else if (key.name.starts_with(delayed_tell_timer))
+    else if (name.is<timers::delayed_tell>())
       ++out.mail;
   });
   each_row_of<table::invocations>(

@@ -22,100 +22,6 @@ namespace {
 
 using kind = bot_cause::kind;
 
-/// The first messages of this user that the bot has not dealt with.
-std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_txn& txn, const permalink& bot,
-                                                                    const permalink& user, inbox_position after) {
-  std::optional<std::pair<bot_queue_key, bot_queue_row>> out;
-  scan<table::bot_queue>(txn, encode_key(bot_queue_key{bot, user, next(after)}),
-                         [&](const bot_queue_key& key, bot_queue_row row) {
-                           if (key.bot == bot && key.user == user)
-                             out.emplace(key, std::move(row));
-                           return false;
-                         });
-  return out;
-}
-
-/// The same thing to do, whether it is tried for the first time or as a dead letter.
-bool same_cause(const bot_cause& a, const bot_cause& b) {
-  return a.what == b.what && a.position == b.position && a.timer == b.timer && a.due == b.due && a.change == b.change &&
-         a.seal == b.seal && a.mail == b.mail;
-}
-
-/// Where a conversation stands while the turns of one entry are judged.
-struct standing {
-  permalink user;
-  conversation_row row;
-  std::vector<bot_timer> timers;  ///< as the turns before have left them, newest last; due = 0: gone
-  std::vector<std::uint64_t> letters_done;
-  std::uint64_t told = 0;  ///< the newest coming or going in these turns
-  std::vector<sealed_place> seals_done;
-  mail_place mail_done{}, answer_done{.answers = true};  ///< the newest ones in these turns
-  std::vector<mail_place> signals_done{};                ///< mail that these turns have taken out of order
-};
-
-bool is_next_mail(const read_txn& txn, const permalink& bot, const standing& now, const mail_place& place) {
-  for (const auto& each : read_mailbox(txn, bot, now.user, place.answers ? now.answer_done : now.mail_done, now.signals_done.size() + 1))
-    if (std::ranges::count(now.signals_done, each) == 0)
-      return each == place;
-  return false;
-}
-
-/// Whether the turn resumes or ends a wait, or parks a delayed tell. A turn for a signal does one of these.
-bool may_take_signal(const bot_turn& turn) {
-  const auto is_for_signal = [](const bot_timer& timer) {
-    return value(timer.due) == 0 ? timer.name == deadline_timer : is_timer_of_node(timer.name) && timer.name.starts_with(delayed_tell_timer);
-  };
-  return turn.cause.what != kind::message && turn.cause.letter == 0 && (turn.marks.resumes || std::ranges::any_of(turn.timers, is_for_signal));
-}
-
-bool is_waiting_signal(const read_txn& txn, const permalink& bot, const standing& now, const bot_cause& cause) {
-  return cause.what == kind::mail && !cause.mail.answers && now.mail_done < cause.mail && std::ranges::count(now.signals_done, cause.mail) == 0 &&
-         get<table::mailboxes>(txn, {bot, now.user, false, cause.mail.index, cause.mail.item});
-}
-
-bool waits(const read_txn& txn, const permalink& bot, const standing& now, const bot_cause& cause) {
-  if (cause.letter != 0) {
-    const auto letter = get<table::dead_letters>(txn, {bot, cause.letter});
-    return letter && letter->user == now.user && same_cause(letter->cause, cause) &&
-           get<table::letter_retries>(txn, {bot, cause.letter}) &&
-           std::find(now.letters_done.begin(), now.letters_done.end(), cause.letter) == now.letters_done.end();
-  }
-  switch (cause.what) {
-    case kind::message: {
-      const auto queued = first_queued(txn, bot, now.user, now.row.handled);
-      return queued && cause.position == std::max(queued->second.first, next(now.row.handled));
-    }
-    case kind::timer: {
-      const auto moved = std::find_if(now.timers.rbegin(), now.timers.rend(), [&](const auto& each) { return each.name == cause.timer; });
-      if (moved != now.timers.rend())
-        return value(cause.due) != 0 && moved->due == cause.due;
-      const auto row = get<table::bot_timer_names>(txn, {bot, now.user, cause.timer});
-      return row && row->due == cause.due;
-    }
-    case kind::online:
-    case kind::offline: {
-      // Stored data: early logs, whose bots were started with rules 0.
-      if (read_charter(txn, bot).rules == 0)
-        return true;
-      const auto row = find_presence(txn, bot, now.user);
-      const auto told = std::max(now.told, row ? row->told : 0);
-      return row && cause.change > told && cause.change <= row->newest && (cause.change - told) % 2 == 1 &&
-             row->online_after(cause.change) == (cause.what == kind::online);
-    }
-    case kind::sealed:
-      return waits_for_seal(txn, bot, now.user, cause.seal) &&
-             std::find(now.seals_done.begin(), now.seals_done.end(), cause.seal) == now.seals_done.end();
-    case kind::mail: return is_next_mail(txn, bot, now, cause.mail);
-  }
-  return false;
-}
-
-bool has_begun(const read_txn& txn, const permalink& bot, const bot_turn& turn) {
-  if (!turn.rows.empty())  // a turn has many checkpoints, and each has its own keys
-    return get<table::actor_rows>(txn, {bot, turn.user, turn.rows.front().key}).has_value();
-  return get<table::begun_turns>(txn, {bot, turn.user}).value_or(begun_row{}).turn == turn.number;
-}
-
 void add_presence(write_txn& txn, log_index index, const permalink& bot, log_index since, const permalink& user, bool online) {
   auto row = get<table::presence_changes>(txn, {bot, user});
   if (!row || row->since != since)  // an entry changes a user once at most: no number from an index on has been used before
@@ -137,20 +43,20 @@ void told_presence(write_txn& txn, const permalink& bot, const permalink& user, 
     put<table::presence_changes>(txn, {bot, user}, *row);
 }
 
-void erase_timer_origin(write_txn& txn, const permalink& bot, const permalink& user, const std::string& name, wall_ms due) {
-  if (name == deadline_timer)
+void erase_timer_origin(write_txn& txn, const permalink& bot, const permalink& user, const timer_name& name, wall_ms due) {
+  if (name.is<timers::wait_deadline>())
     return;
-  if (const actor_row_key key{bot, user, timer_origin_key(name, due)}; get<table::actor_rows>(txn, key))
+  if (const actor_row_key key{bot, user, name.origin_key(due)}; get<table::actor_rows>(txn, key))
     erase_actor_row(txn, key);
 }
 
 /// `becomes_letter`: a retry will need the origin of the timer.
-void erase_timer(write_txn& txn, const permalink& bot, const permalink& user, const std::string& name, bool becomes_letter = false) {
-  const bot_timer_name_key key{bot, user, name};
+void erase_timer(write_txn& txn, const permalink& bot, const permalink& user, const timer_name& name, bool becomes_letter = false) {
+  const bot_timer_name_key key{bot, user, name.stored()};
   if (auto due = get<table::bot_timer_names>(txn, key)) {
     if (!becomes_letter)
       erase_timer_origin(txn, bot, user, name, due->due);
-    erase<table::bot_timers>(txn, {bot, due->due, user, name});
+    erase<table::bot_timers>(txn, {bot, due->due, user, name.stored()});
     erase<table::bot_timer_names>(txn, key);
   }
 }
@@ -163,8 +69,8 @@ void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
   for (const auto& timer : turn.timers) {
     erase_timer(txn, bot, turn.user, timer.name);
     if (value(timer.due) != 0) {
-      put<table::bot_timers>(txn, {bot, timer.due, turn.user, timer.name}, {timer.payload});
-      put<table::bot_timer_names>(txn, {bot, turn.user, timer.name}, {timer.due});
+      put<table::bot_timers>(txn, {bot, timer.due, turn.user, timer.name.stored()}, {timer.payload});
+      put<table::bot_timer_names>(txn, {bot, turn.user, timer.name.stored()}, {timer.due});
     }
   }
 }
@@ -269,7 +175,7 @@ ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& u
   const auto suspended = read_open_work(txn, bot, user).suspended;
   if (!suspended || suspended->steps == 0)
     return ec::not_found;
-  const std::string name{cancel_timer};
+  const auto name = timer_name{timers::cancellation{}}.stored();
   // Its turn may be running, and would be refused if the timer moved. Apply cannot read the payload, which may be redacted.
   if (get<table::bot_timer_names>(txn, {bot, user, name}))
     return ec::already_exists;
@@ -364,6 +270,18 @@ void forget_release(write_txn& txn, const permalink& bot, log_index release) {
 
 // ---- conversations ---------------------------------------------------------------------------------------------------
 
+std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_txn& txn, const permalink& bot,
+                                                                    const permalink& user, inbox_position after) {
+  std::optional<std::pair<bot_queue_key, bot_queue_row>> out;
+  scan<table::bot_queue>(txn, encode_key(bot_queue_key{bot, user, next(after)}),
+                         [&](const bot_queue_key& key, bot_queue_row row) {
+                           if (key.bot == bot && key.user == user)
+                             out.emplace(key, std::move(row));
+                           return false;
+                         });
+  return out;
+}
+
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run) {
   put<table::bot_queue>(txn, {bot, user, last}, run);
 }
@@ -399,7 +317,7 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
 }
 
 void move_on(conversation_row& row, const bot_turn& turn, std::uint64_t new_letter) {
-  if (turn.is_begin_record()) {
+  if (turn.is_checkpoint()) {
     row.cause = turn.cause;
     return;
   }
@@ -425,61 +343,6 @@ void move_on(conversation_row& row, const bot_turn& turn, std::uint64_t new_lett
   }
 }
 
-turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_row& row, std::span<const bot_turn> turns) {
-  if (row.epoch == 0)
-    return turns_verdict::refused;  // nobody runs it
-  const auto charter = read_charter(txn, bot);
-  std::vector<standing> all;  // few, or each once: found from the end
-  std::size_t happened = 0;
-  // Stored data: logs below level 4.
-  const bool has_signals = find_level(txn) >= level_of_checkpoints;
-  const bool has_journals = find_level(txn) >= level_of_journals;
-  for (const auto& turn : turns) {
-    auto now = std::find_if(all.rbegin(), all.rend(), [&](const auto& each) { return each.user == turn.user; });
-    if (now == all.rend()) {
-      all.push_back({turn.user, get<table::conversations>(txn, {bot, turn.user}).value_or(conversation_row{}), {}, {}, 0, {}});
-      now = all.rbegin();
-    }
-    auto& conversation = now->row;
-    // One proposal of an epoch is open at a time, so what has this number already is this very turn.
-    if (turn.number <= conversation.turn || (turn.is_begin_record() && has_begun(txn, bot, turn)) ||
-        (turn.what == bot_turn::outcome::failed && turn.number == conversation.turn + 1 && turn.attempt <= conversation.attempts)) {
-      ++happened;
-      continue;
-    }
-    // Stored data: early logs, whose bots were started with rules 0.
-    const bool paused = charter.rules == 0 && (row.paused || conversation.status == conversation_status::paused);
-    // The retry of one dead letter may wait for a call while the conversation stands at another.
-    const bool ends_call = has_journals && (turn.cause.mail.answers || turn.cause.timer == deadline_timer || turn.cause.timer == cancel_timer ||
-                                            turn.cause.timer == program_deadline_timer);
-    const bool serves_wait = has_signals && (may_take_signal(turn) || is_step_timer(turn.cause.timer));
-    const bool is_signal = serves_wait && is_waiting_signal(txn, bot, *now, turn.cause) && !is_next_mail(txn, bot, *now, turn.cause.mail);
-    const bool may_run = !paused && (conversation.letter == 0 || turn.cause.letter != 0 || ends_call || serves_wait);
-    // A deployment may end the watch for presence while a pinned turn handles a change.
-    const bool is_pinned_presence = has_journals && turn.cause.change != 0 && turn.cause.letter == 0 && turn.cause == conversation.cause;
-    if (happened > 0 || !may_run || turn.number != conversation.turn + 1 || turn.attempt != conversation.attempts + 1 ||
-        (conversation.attempts > 0 && turn.cause != conversation.cause) || !(is_pinned_presence || is_signal || waits(txn, bot, *now, turn.cause)))
-      return turns_verdict::refused;
-    move_on(conversation, turn);
-    if (turn.what == bot_turn::outcome::failed)
-      continue;
-    if (turn.cause.letter != 0)
-      now->letters_done.push_back(turn.cause.letter);
-    else if (turn.cause.what == kind::timer)
-      now->timers.push_back({turn.cause.timer, {}, {}});
-    else if (turn.cause.change != 0)
-      now->told = turn.cause.change;
-    else if (turn.cause.what == kind::sealed)
-      now->seals_done.push_back(turn.cause.seal);
-    else if (is_signal)
-      now->signals_done.push_back(turn.cause.mail);
-    else if (turn.cause.what == kind::mail)
-      (turn.cause.mail.answers ? now->answer_done : now->mail_done) = turn.cause.mail;
-    now->timers.insert(now->timers.end(), turn.timers.begin(), turn.timers.end());
-  }
-  return happened == 0 ? turns_verdict::fine : happened == turns.size() ? turns_verdict::repeated : turns_verdict::refused;
-}
-
 void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& bot, bot_row& row, std::span<const bot_turn> turns) {
   auto charter = read_charter(txn, bot);
   std::uint32_t sent = 0;  // by the turns before
@@ -492,8 +355,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     auto conversation = get<table::conversations>(txn, who).value_or(conversation_row{});
     const auto attempts = conversation.attempts;
     auto outside = turn.outside;
-    if (turn.what == bot_turn::outcome::failed) {
-      row.failures += turn.is_begin_record() ? 0 : 1;
+    if (!turn.is_final()) {
+      row.failures += turn.is_checkpoint() ? 0 : 1;
       move_on(conversation, turn);
       put<table::conversations>(txn, who, conversation);
       if (has_journals) {
@@ -511,8 +374,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     } else if (turn.cause.what == kind::message) {
       if (auto queued = first_queued(txn, bot, turn.user, conversation.handled); queued && queued->first.last == turn.cause.position)
         erase<table::bot_queue>(txn, queued->first);
-    } else if (turn.cause.what == kind::timer) {
-      if (auto timer = get<table::bot_timers>(txn, {bot, turn.cause.due, turn.user, turn.cause.timer}))
+    } else if (turn.cause.what == kind::timer && !turn.marks.keeps_wait) {
+      if (auto timer = get<table::bot_timers>(txn, {bot, turn.cause.due, turn.user, turn.cause.timer.stored()}))
         payload = to_bytes(timer->raw);
       erase_timer(txn, bot, turn.user, turn.cause.timer, turn.what == bot_turn::outcome::set_aside);
     } else if (turn.cause.change != 0) {
@@ -537,7 +400,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     if (has_spans)
       write_status_of_turn(txn, index, bot, turn);
     // A kill that arrived during this turn has relied on the timer that the turn has used up.
-    if (has_spans && turn.cause.timer == cancel_timer && read_invocation_status(txn, {bot, turn.user}).killed != 0)
+    if (has_spans && turn.cause.timer.is<timers::cancellation>() && read_invocation_status(txn, {bot, turn.user}).killed != 0)
       request_cancellation(txn, bot, turn.user);
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;

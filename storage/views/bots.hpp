@@ -43,6 +43,9 @@ log_index write_deployment(write_txn& txn, log_index index, wall_ms now, const b
 /// The release, and its program unless another release has the same.
 void forget_release(write_txn& txn, const permalink& bot, log_index release);
 
+/// The first run of messages of this user behind `after`.
+std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_txn& txn, const permalink& bot, const permalink& user,
+                                                                    inbox_position after);
 /// A run of messages from `user` has come into the inbox of this bot.
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run);
 /// Memory, timers, waiting messages, seals, invocations and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.

@@ -1,6 +1,7 @@
 #include "storage/views/invocation_states.hpp"
 
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
@@ -28,7 +29,9 @@ void follow_wait(invocation_phase& wait, const bot_turn& turn) {
 }
 
 void replace_status(write_txn& txn, const invocation_key& key, const invocation_status& before,
-                    const invocation_status& after) {
+                    invocation_status after) {
+  const bool only_waits = after.turn == invocation_phase{} && value(after.failed_at) == 0 && after.killed == 0;
+  after.is_short = only_waits && after.wait.is_open() && find_level(txn) >= level_of_continued_steps;
   const auto &from = before.current(), &to = after.current();
   const bool moves = from.state != to.state || from.since != to.since;
   if (moves && from.is_open())
@@ -61,9 +64,9 @@ void close_turn_phase(invocation_status& row) {
 }
 
 void follow_status(invocation_status& row, const open_work& after, const bot_turn& turn) {
-  if (turn.what == bot_turn::outcome::failed) {
+  if (!turn.is_final()) {
     const auto state =
-        turn.is_begin_record() && turn.attempt == 1 ? invocation_state::running : invocation_state::retrying;
+        turn.is_checkpoint() && turn.attempt == 1 ? invocation_state::running : invocation_state::retrying;
     if (row.turn.state != state || row.turn.trace.origin.is_zero())
       row.turn = phase_after(turn, state);
     return;
@@ -79,7 +82,7 @@ void write_status_of_turn(write_txn& txn, log_index index, const permalink& bot,
   const auto before = read_invocation_status(txn, {bot, turn.user});
   auto after = before;
   follow_status(after, read_open_work(txn, bot, turn.user), turn);
-  if (turn.what == bot_turn::outcome::failed && !turn.is_begin_record())
+  if (turn.what == bot_turn::outcome::failed)
     after.failed_at = index;
   replace_status(txn, {bot, turn.user}, before, after);
 }

@@ -10,15 +10,15 @@ namespace signet::storage {
 namespace {
 
 /// Whether the turn sets this timer, or removes it, as `is_set` says.
-bool changes_timer(const bot_turn& turn, std::string_view name, bool is_set) {
+bool changes_timer(const bot_turn& turn, const timer_name& name, bool is_set) {
   return std::ranges::any_of(
       turn.timers, [&](const bot_timer& timer) { return timer.name == name && (value(timer.due) != 0) == is_set; });
 }
 
 bool ends_call(const invocation_row& waiting, const bot_turn& turn) {
-  if (turn.span && turn.span->is_killed && turn.cause.timer == cancel_timer && turn.cause.letter == 0)
+  if (turn.span && turn.span->is_killed && turn.cause.timer.is<timers::cancellation>() && turn.cause.letter == 0)
     return true; // also for a dialogue that waits for its person
-  const auto timer = waiting.steps > 0 ? deadline_timer : program_deadline_timer;
+  const auto timer = deadline_timer_of(waiting);
   return waiting.calls && ((turn.cause.letter == 0 && turn.cause.timer == timer) || changes_timer(turn, timer, false));
 }
 
@@ -29,7 +29,7 @@ invocation_row suspend(invocation_row row, const bot_turn& turn) {
     row.moved = false;
   }
   ++row.steps;
-  row.calls = changes_timer(turn, deadline_timer, true);
+  row.calls = turn.marks.keeps_wait || changes_timer(turn, timers::wait_deadline{}, true);
   row.pinned = row.pinned || row.calls || turn.marks.begun;
   row.retried = row.retried || turn.cause.letter != 0;
   return row;
@@ -75,6 +75,10 @@ auto rows_of(const read_txn& txn, const permalink& bot, const permalink& user = 
 
 } // namespace
 
+timer_name deadline_timer_of(const invocation_row& waiting) {
+  return waiting.steps > 0 ? timer_name{timers::wait_deadline{}} : timer_name{timers::program_deadline{}};
+}
+
 bool makes_call(const bot_turn& turn) {
   return std::ranges::any_of(turn.mail, [](const bot_mail& mail) { return value(mail.head.deadline) != 0; });
 }
@@ -112,7 +116,7 @@ ec request_abort(write_txn& txn, const permalink& bot, const permalink& user, st
 }
 
 invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::optional<invocation_row>& retried) {
-  if (turn.what == bot_turn::outcome::failed) {
+  if (!turn.is_final()) {
     if (turn.marks.begun && !work.begun)
       work.begun = {turn.number, turn.release, turn.marks.moved};
     return {};
@@ -136,7 +140,7 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
                         turn);
   else if (turn.marks.journal == journal_change::ends && !has_own_journal)
     suspended.reset();
-  else if (makes_call(turn) && changes_timer(turn, program_deadline_timer, true))
+  else if (makes_call(turn) && changes_timer(turn, timers::program_deadline{}, true))
     suspended = invocation_row{.id = turn.number,
                                .release = turn.release,
                                .pinned = true,
@@ -152,7 +156,7 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
   auto kept = follow_turn(after, turn, retried);
   write_change<table::begun_turns>(txn, {bot, turn.user}, before.begun, after.begun);
   write_change<table::invocations>(txn, {bot, turn.user}, before.suspended, after.suspended);
-  if (turn.what != bot_turn::outcome::failed) {
+  if (turn.is_final()) {
     const bool may_have_checkpoints =
         before.begun || retried || std::ranges::any_of(turn.rows, is_checkpoint_key, &bot_row_change::key);
     if (const auto owner = checkpoint_owner(before, turn.number, retried); may_have_checkpoints && owner != kept.id)
@@ -203,7 +207,7 @@ void pin_waiting_calls(write_txn& txn) {
   std::vector<invocation_key> callers;
   scan<table::bot_timer_names>(txn, {}, [&, rows = txn.rows_so_far()](const bot_timer_name_key& key, const due_row&) {
     txn.forget_rows(rows);
-    if (key.name == program_deadline_timer)
+    if (timer_name{key.name}.is<timers::program_deadline>())
       callers.push_back({key.bot, key.user});
     return true;
   });

@@ -40,6 +40,8 @@ namespace signet::storage {
 /// Stored data: logs below level 4. From these levels on, apply follows the rules that the table above lists for them.
 inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3, level_of_mentions = 3;
 inline constexpr std::uint32_t level_of_checkpoints = 4, level_of_spans = 4;
+/// From this level on, journals are binary, and a turn can record the step that has caused it.
+inline constexpr std::uint32_t level_of_continued_steps = 5;
 /// Lower levels are only replayed.
 inline constexpr std::uint32_t level_served_min = 4;
 

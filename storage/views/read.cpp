@@ -391,9 +391,9 @@ std::optional<dead_letter_row> find_dead_letter(const read_txn& txn, const perma
   return get<table::dead_letters>(txn, {bot, number});
 }
 
-std::vector<dead_letter_found> read_letter_retries(const read_txn& txn, const permalink& bot, std::size_t max) {
+std::vector<dead_letter_found> read_letter_retries(const read_txn& txn, const permalink& bot, std::size_t max, std::uint64_t first) {
   std::vector<dead_letter_found> out;
-  scan<table::letter_retries>(txn, encode_key(bot_number_key{bot, 0}), [&](const bot_number_key& key, empty_value) {
+  scan<table::letter_retries>(txn, encode_key(bot_number_key{bot, first}), [&](const bot_number_key& key, empty_value) {
     if (key.bot != bot || out.size() >= max)
       return false;
     if (auto letter = find_dead_letter(txn, bot, key.number))

@@ -162,7 +162,7 @@ struct dead_letter_found {
 std::vector<dead_letter_found> read_dead_letters(const read_txn& txn, const permalink& bot, std::uint64_t from, std::size_t max);
 std::optional<dead_letter_row> find_dead_letter(const read_txn& txn, const permalink& bot, std::uint64_t number);
 /// Those that the operator wants tried again, at most `max`.
-std::vector<dead_letter_found> read_letter_retries(const read_txn& txn, const permalink& bot, std::size_t max);
+std::vector<dead_letter_found> read_letter_retries(const read_txn& txn, const permalink& bot, std::size_t max, std::uint64_t first = 0);
 
 // ---- watchers --------------------------------------------------------------------------------------------------------
 

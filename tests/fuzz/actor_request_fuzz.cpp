@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     must(again && encode(*again) == encode(*request), "a request survives encoding");
   }
   if (const auto callback = parse_callback_token(as_text(input)))
-    must(is_callback_timer(callback->timer), "a token names the timer of a callback");
+    must(callback->timer.is<timers::callback_expiry>(), "a token names the timer of a callback");
   if (const auto trace = parse_traceparent(as_text(input)))
     must(parse_traceparent(to_traceparent(*trace)) == trace, "a traceparent survives encoding");
   return 0;

@@ -62,7 +62,9 @@ void bot_seat::look_for_orders() {
     const auto row = find_bot(txn, who_.id()).value_or(bot_row{});
     std::uint64_t cancellations = 0;
     scan<table::bot_timer_names>(txn, {}, [&](const bot_timer_name_key& key, const due_row& timer) {
-      cancellations += key.name == cancel_timer ? scramble(value(timer.due) ^ read_u64(key.user.raw.data())) : 0;
+      cancellations += timer_name{key.name}.is<timers::cancellation>()
+                           ? scramble(value(timer.due) ^ read_u64(key.user.raw.data()))
+                           : 0;
       return true;
     });
     return std::array{value(row.release), row.dead_letters, row.letters, txn.count(table::letter_retries::ref),

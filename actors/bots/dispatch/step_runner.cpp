@@ -27,6 +27,10 @@ void step_runner::step() {
   while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now.steady) {
     const auto overdue = runs_.at(deadlines_.begin()->second);
     interrupt(overdue);
+    if (overdue->second.state == attempt::phase::continuing) {
+      end_continuation(overdue);
+      continue;
+    }
     overdue->second.has_timed_out = true;
     finish(overdue, failed_attempt("it took longer than " +
                                    std::to_string(overdue->second.stored.progress.wanted.timeout_ms) + " ms"));
@@ -47,7 +51,6 @@ steady_ms step_runner::next_step() const {
 }
 
 void step_runner::look_again() {
-  cache_.clear();
   queued_.clear(); // an operator may have moved them to another release
   for (const auto& [user, each] : failing_)
     to_review_.insert(user);
@@ -87,11 +90,21 @@ void step_runner::review(const permalink& user) {
   queue_.update(user);
 }
 
+/// Another runner may have recorded the step meanwhile, and kept its wait for the next one.
+bool step_runner::is_awaited(const attempt& what, const loaded_conversation& where) const {
+  return awaits_step(where, what.step) && (what.stored.company != step_company::nothing || what.length == 0 ||
+                                           what.length == where.party.work.suspended->steps);
+}
+
 void step_runner::review_attempts(const permalink& user, loaded_conversation& where) {
   for (auto next = attempts_.lower_bound({user, {}}); next != attempts_.end() && next->first.first == user;) {
     const auto at = next++;
+    if (at->second.state == attempt::phase::continuing && !is_awaited(at->second, where)) {
+      interrupt(at);
+      at->second.state = attempt::phase::ended;
+    }
     const bool has_ended = at->second.state == attempt::phase::ended;
-    if (!has_ended && !awaits_step(where, at->second.step))
+    if (!has_ended && !is_awaited(at->second, where))
       interrupt(at);
     else if (has_ended && is_between_turns(where)) // also for a dead letter, whose retry needs the result
       record(at->first, at->second, where);
@@ -108,7 +121,7 @@ void step_runner::review_timers(const permalink& user, loaded_conversation& wher
       continue;
     if (!awaits_step(where, timer.step))
       unawaited.emplace(name, timer);
-    else if (!is_step_outcome(name) && may_start(where, timer.step))
+    else if (!name.is<timers::step_outcome>() && may_start(where, timer.step))
       enqueue({user, name}, timer, where);
   }
   if (unawaited.empty() || !is_between_turns(where) || context_.reads.is_erased(user))
@@ -137,17 +150,17 @@ void step_runner::enqueue(const attempt_key& key, const due_steps::timer& timer,
 
 std::optional<stored_attempt> step_runner::read_attempt(const attempt_key& key, wall_ms due) const {
   const auto content = context_.reads.content_of(key.first, cause_of_timer(key.second, due), false);
-  return decode_attempt(step_of_timer(key.second), std::get<bots::timer_fired>(content.what).payload);
+  return decode_attempt(key.second.step(), std::get<bots::timer_fired>(content.what).payload);
 }
 
 /// A turn that has acted or failed may already have left the wait. Outcomes precede an overdue deadline, so new
 /// attempts could delay it without end. A cancellation that is waiting for its turn must not be overtaken.
 bool step_runner::may_start(const loaded_conversation& where, const step_id& step) const {
-  if (where.party.status.killed != 0 || where.timers.contains(std::string{cancel_timer}) ||
+  if (where.party.status.killed != 0 || where.timers.contains(timers::cancellation{}) ||
       (!where.tasks.empty() && where.ends_call(where.tasks.front())))
     return false;
   return !is_draining_ && !context_.standing.row.paused && where.takes_answers() && !where.is_bound() &&
-         awaits_step(where, step) && context_.now.wall < where.party.calling_until;
+         awaits_step(where, step) && context_.now.wall < where.party.awaited->deadline;
 }
 
 step_pool step_runner::pool_for(const loaded_conversation& where, std::uint8_t crashes) const {
@@ -188,6 +201,9 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
     return true;
   }
   const auto [invocation, wait, index] = what.step;
+  what.length = what.stored.company == step_company::nothing ? where.party.work.suspended->steps : wait;
+  if (const auto* ahead = cache_.find(user, invocation); ahead != nullptr && ahead->seen > what.length)
+    cache_.erase(user);
   const auto* cached = cache_.find(user, invocation);
   what.host = hosts_.choose(pool, cached != nullptr ? cached->host : 0);
   if (what.host == 0)
@@ -195,21 +211,22 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
   run_bot_step order{what.host, {}};
   auto& request = order.request;
   const auto& use = request.cache.emplace(cache_.use(user, invocation, what.host));
-  assert(use.from <= wait);
   auto summary = use.from > 0 ? cached->summary : journal{};
-  if (use.from < wait) {
-    auto read = load_journal({.id = invocation, .steps = wait}, queue_.rows_of(user), use.from);
+  if (use.from < what.length) {
+    auto read =
+        load_journal(queue_.owner_of(user), {.id = invocation, .steps = what.length}, queue_.rows_of(user), use.from);
     if (read.steps.empty()) { // it was erased, and apply has set the timer that ends the wait
       attempts_.erase(at);
       return true;
     }
-    summary = {.about = read.about, .size_bytes = summary.size_bytes + read.size_bytes, .skipped = wait};
+    summary = {.about = read.about, .size_bytes = summary.size_bytes + read.size_bytes, .skipped = what.length};
     request.journal = std::move(read.steps);
   }
   request.id = what.run = queue_.next_id();
   request.contract = bots::contract_of_journals;
   request.actor = where.party.actor;
   request.step = index;
+  request.moved = where.party.work.suspended->moved || pool.release != where.party.work.suspended->release;
   what.state = attempt::phase::running;
   what.about = summary.about;
   what.started = context_.now.wall;
@@ -217,6 +234,8 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
   what.is_from_cache = use.from > 0;
   what.deadline = context_.now.steady + what.stored.progress.wanted.timeout_ms;
   cache_.keep(user, invocation, what.host, use.key, std::move(summary));
+  what.continuation =
+      step_continuation::offer(context_, queue_, user, cause_of_timer(at->first.second, what.due), what.stored, order);
   hosts_.add_run(what.host, what.run);
   runs_.emplace(what.run, at);
   deadlines_.emplace(what.deadline, what.run);
@@ -227,6 +246,7 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
 /// Queues the attempt again without counting it.
 void step_runner::restart(attempt_map::iterator at) {
   at->second.state = attempt::phase::unqueued;
+  at->second.continuation.reset();
   cache_.erase(at->first.first);
   to_review_.insert(at->first.first);
 }
@@ -243,7 +263,7 @@ void step_runner::interrupt(attempt_map::iterator at) {
     return;
   end_run(at->second.run);
   cache_.erase(at->first.first);
-  if (at->second.state == attempt::phase::running) {
+  if (at->second.state != attempt::phase::fetching_file) {
     hosts_.stop_run(at->second.host, at->second.run);
     hosts_.probe(at->second.host, queue_.next_id());
   }
@@ -256,7 +276,25 @@ void step_runner::finish(attempt_map::iterator at, bots::turn_result result) {
       cache_.erase(at->first.first); // it may have changed the context or the variables of its handler
   }
   at->second.state = attempt::phase::ended;
+  at->second.continuation.reset();
   at->second.result = std::make_unique<bots::turn_result>(std::move(result));
+  to_review_.insert(at->first.first);
+}
+
+void step_runner::await_continuation(attempt_map::iterator at, bots::turn_result of_step) {
+  auto& what = at->second;
+  what.state = attempt::phase::continuing;
+  what.result = std::make_unique<bots::turn_result>(std::move(of_step));
+  what.run = what.continuation->id();
+  what.deadline = context_.now.steady + context_.rules.continuation_ms;
+  hosts_.add_run(what.host, what.run);
+  runs_.emplace(what.run, at);
+  deadlines_.emplace(what.deadline, what.run);
+}
+
+void step_runner::end_continuation(attempt_map::iterator at) {
+  assert(at->second.state == attempt::phase::continuing && !runs_.contains(at->second.run));
+  at->second.state = attempt::phase::ended;
   to_review_.insert(at->first.first);
 }
 
@@ -274,24 +312,49 @@ bot_turn step_runner::begin_turn(const attempt_key& key, wall_ms due, loaded_con
   return out;
 }
 
+/// Whether another runner has recorded an attempt of this step meanwhile.
+bool step_runner::is_outdated(const attempt_key& key, const attempt& ended) const {
+  return !read_attempt(key, ended.due) ||
+         (ended.stored.company == step_company::nothing &&
+          has_journal_entry(ended.step.invocation, ended.length, queue_.rows_of(key.first)));
+}
+
+void step_runner::forget_failure(const permalink& user, const step_id& step) {
+  if (const auto found = failing_.find(user); found != failing_.end() && found->second.step.index == step.index)
+    failing_.erase(found);
+}
+
+bool step_runner::record_with_continuation(const attempt_key& key, attempt& ended, const loaded_conversation& where) {
+  if (!is_awaited(ended, where)) {
+    cache_.erase(key.first);
+    return false;
+  }
+  if (ended.continuation->end_turn(context_, queue_, *ended.result))
+    return true;
+  cache_.erase(key.first); // its handler has seen a turn that the journal will not have
+  queue_.cache().postpone_continuations(key.first, ended.step.invocation, ended.length);
+  return false;
+}
+
 void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversation& where) {
-  if (!read_attempt(key, ended.due)) // another runner has recorded an attempt meanwhile
+  if (ended.continuation && record_with_continuation(key, ended, where))
+    return forget_failure(key.first, ended.step);
+  if (is_outdated(key, ended))
     return;
   auto turn = begin_turn(key, ended.due, where);
   auto& progress = ended.stored.progress;
   const auto outcome = bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now);
   if (outcome) {
     record_step_outcome(*outcome, ended.about, turn);
-    if (const auto found = failing_.find(key.first);
-        found != failing_.end() && found->second.step.index == ended.step.index)
-      failing_.erase(found);
+    forget_failure(key.first, ended.step);
   } else {
     const auto name = clean(ended.result->rule.outage, step_name_bytes_shown);
     failing_[key.first] = {ended.step, name.empty() ? "step" : name};
     const auto backoff_ms = value(context_.after(context_.rules.retry, progress.failures)) - value(context_.now.steady);
     turn.timers.push_back(attempt_timer(ended.step, ended.stored, wall_ms{value(turn.now) + backoff_ms}));
-    const step_note note{find_step_note(key.second, queue_.rows_of(key.first)).name, ended.result->error.value(),
-                         clean(ended.result->trace, bot_trace_bytes_max)};
+    const storage::invocation_row suspended{.id = ended.step.invocation, .steps = ended.length};
+    const step_note note{find_note_of_awaited_step(key.second, suspended, queue_.rows_of(key.first)).name,
+                         ended.result->error.value(), clean(ended.result->trace, bot_trace_bytes_max)};
     turn.rows.push_back(step_note_row(key.second, ended.about, note));
   }
   if (awaits_step(where, ended.step)) {
@@ -338,12 +401,19 @@ void step_runner::on(bot_turn_ended& event) {
   hosts_.end_run(event.host, result.id);
   if (!runs_.contains(result.id))
     return;
+  if (const auto at = runs_.at(result.id); at->second.state == attempt::phase::continuing) {
+    end_run(result.id);
+    at->second.continuation->take_result(std::move(result));
+    return end_continuation(at);
+  }
   // The replay of the handler needs the file of its message.
   if (result.http && result.http->request.method == "GET" && result.http->request.url.starts_with(bots::file_url)) {
     runs_.at(result.id)->second.state = attempt::phase::fetching_file;
     context_.orders.emplace_back(fetch_for_bot{result.id, *result.http, {}});
   } else if (const auto at = end_run(result.id); result.needs_journal && at->second.is_from_cache) {
     restart(at);
+  } else if (result.continued_ms && bots::is_outcome(result) && at->second.continuation) {
+    await_continuation(at, std::move(result));
   } else {
     finish(at, std::move(result));
   }
@@ -370,7 +440,9 @@ void step_runner::on(bot_host_ended& event) {
   for (const auto run : lost) {
     const auto at = end_run(run);
     auto& crashes = at->second.stored.crashes;
-    if (has_one_cause) {
+    if (at->second.state == attempt::phase::continuing) {
+      end_continuation(at);
+    } else if (has_one_cause) {
       finish(at, failed_attempt(event.why));
     } else {
       if (event.has_begun && crashes < step_crashes_max)

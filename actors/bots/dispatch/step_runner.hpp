@@ -6,9 +6,10 @@
 //  2. One turn consumes that timer and records the outcome, so a step that has an outcome never runs again.
 //  3. An attempt counts as failed only through its own fault. The steps of a process that has ended start again in
 //     smaller pools, and finally alone.
+//  4. Whatever becomes of the turn that a program runs after a step, the outcome is recorded: step_continuation.hpp.
 
+#include "actors/bots/dispatch/step_continuation.hpp"
 #include "actors/bots/dispatch/step_hosts.hpp"
-#include "actors/bots/scheduler/conversation_queue.hpp"
 
 namespace signet {
 
@@ -30,9 +31,9 @@ public:
 
 private:
   /// A conversation, and the name of an attempt timer.
-  using attempt_key = std::pair<permalink, std::string>;
+  using attempt_key = std::pair<permalink, timer_name>;
   struct attempt {
-    enum class phase : std::uint8_t { unqueued, queued, running, fetching_file, ended };
+    enum class phase : std::uint8_t { unqueued, queued, running, fetching_file, continuing, ended };
     step_id step;
     wall_ms due{};
     stored_attempt stored;
@@ -44,6 +45,8 @@ private:
     link origin{}; ///< of its trace
     bool is_from_cache = false, has_timed_out = false;
     std::unique_ptr<bots::turn_result> result{};
+    std::uint32_t length = 0; ///< of the journal that it has started with
+    std::unique_ptr<step_continuation> continuation{};
   };
   struct failing_step {
     step_id step;
@@ -63,6 +66,12 @@ private:
   attempt_map::iterator end_run(std::uint64_t run);
   void interrupt(attempt_map::iterator at);
   void finish(attempt_map::iterator at, bots::turn_result result);
+  void await_continuation(attempt_map::iterator at, bots::turn_result of_step);
+  void end_continuation(attempt_map::iterator at);
+  bool is_awaited(const attempt& what, const loaded_conversation& where) const;
+  bool is_outdated(const attempt_key& key, const attempt& ended) const;
+  bool record_with_continuation(const attempt_key& key, attempt& ended, const loaded_conversation& where);
+  void forget_failure(const permalink& user, const step_id& step);
   void record(const attempt_key& key, attempt& ended, loaded_conversation& where);
   void report_failure(const attempt& ended, const std::string& actor, bool is_final);
   bot_turn begin_turn(const attempt_key& key, wall_ms due, loaded_conversation& where) const;
@@ -78,7 +87,7 @@ private:
 
   scheduler_context& context_;
   conversation_queue& queue_;
-  handler_cache cache_{context_};
+  handler_cache& cache_ = queue_.step_cache();
   step_hosts hosts_{context_, cache_};
   attempt_map attempts_;
   std::map<step_pool, std::deque<attempt_key>> queued_;     // may name attempts that were removed since

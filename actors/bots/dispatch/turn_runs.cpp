@@ -133,8 +133,8 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
       refuse_caller(context_, *call, bots::erased_call_sentence, turn);
     if (const auto& call = what.inputs->receipt)
       refuse_caller(context_, *call, bots::erased_call_sentence, turn);
-    if (is_tell_or_call(turn.cause) ? where.party.calling.has_value() : interrupts_wait(turn.cause))
-      turn.timers.push_back({std::string{deadline_timer}, {}, {}});
+    if (is_tell_or_call(turn.cause) ? where.party.awaited.has_value() : interrupts_wait(turn.cause))
+      turn.timers.push_back({timers::wait_deadline{}, {}, {}});
   }
   queue_.reject_turn(std::move(turn), start.error);
 }
@@ -204,8 +204,10 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_in_
   } else if (result.begin) {
     return "it asks to begin, and its request has not offered that";
   } else if (result.read) {
-    if (auto excess = read_rows(queue_.rows_of(what.turn.user), *result.read, what.rows))
+    if (auto excess = read_rows(queue_.rows_of(what.turn.user), *result.read, what.rows)) {
+      result.rule.attempts = 1;
       return excess;
+    }
     run(host, std::move(what), where);
   } else if (result.http) {
     return requests_.send(what, result);
@@ -218,8 +220,11 @@ std::optional<std::string> bot_hosts::continue_turn(std::uint64_t host, turn_in_
     auto turn = what.turn;
     // A replay then gets the same request, also if only the invocation was pinned.
     turn.marks.begun = where.party.work.begun.has_value();
-    if (auto wrong = take_result(context_, queue_, what, result, turn))
-      return wrong;
+    if (auto refusal = take_result(context_, queue_, what, result, turn)) {
+      if (refusal->exceeds_limit)
+        result.rule.attempts = 1;
+      return std::move(refusal->error);
+    }
     if (!what.is_given_up())
       where.isolation = loaded_conversation::isolation_level::shared;
     queue_.end_turn(std::move(turn), std::move(result.messages), std::move(what.checkpoints));

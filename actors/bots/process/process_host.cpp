@@ -523,7 +523,10 @@ private:
     is_loading_ = false;
     const bool is_first = !std::exchange(has_read_, true);  // what it took to start is no turn's
     result.id = *id;
+    const auto then = found->second.request.then;
     open_.erase(found);
+    if (then && result.continued_ms && bots::is_outcome(result))
+      open_.emplace(then->id, turn{bots::continuation_of(*then, result), {}});
     const auto by_it = used_at_results_ - std::exchange(used_before_, used_at_results_);
     listener_.turn_ended(std::move(result), is_first ? std::chrono::milliseconds{} : std::chrono::ceil<std::chrono::milliseconds>(by_it));
   }

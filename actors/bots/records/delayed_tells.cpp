@@ -6,7 +6,7 @@ namespace signet {
 namespace {
 
 constexpr std::size_t sender_digits = 24;
-static_assert(delayed_tell_timer.size() + sender_digits + 2 * path_id_bytes == deadline_timer.size());
+static_assert(sender_digits + 2 * path_id_bytes == delayed_tell_id_digits);
 static_assert(bots::mail_bytes_max + bots::message_type_bytes_max + 2 * bots::key_bytes_max + 256 <
               actor_content_bytes_max);
 
@@ -46,26 +46,25 @@ void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn) {
   bytes place;
   append_place(place, turn.cause.mail);
   place.resize(path_id_bytes);
-  const auto name = std::string{delayed_tell_timer} + sender_id(mail) + to_hex(place);
+  const auto name = timer_name::of_delayed_tell(sender_id(mail) + to_hex(place));
   turn.timers.push_back({name, mail.due, {}});
-  turn.rows.push_back(
-      {timer_origin_key(name, mail.due), mail.personal ? mail.about : permalink{}, {false, std::move(raw)}});
+  turn.rows.push_back({name.origin_key(mail.due), mail.personal ? mail.about : permalink{}, {false, std::move(raw)}});
 }
 
-parked_tell find_parked_tell(std::string_view timer, const row_scan& rows) {
-  const auto raw = find_row(timer_origin_key(timer, {}), rows);
+parked_tell find_parked_tell(const timer_name& timer, const row_scan& rows) {
+  const auto raw = find_row(timer.origin_key(), rows);
   return raw ? decode_parked(*raw) : parked_tell{};
 }
 
-std::vector<std::string> find_parked_tells(std::string_view sender, const mail_place& place, std::size_t max,
-                                           const row_scan& rows) {
-  std::vector<std::string> out;
+std::vector<timer_name> find_parked_tells(std::string_view sender, const mail_place& place, std::size_t max,
+                                          const row_scan& rows) {
+  std::vector<timer_name> out;
   const auto prefix = std::string{delayed_tell_rows}.append(sender);
   rows(prefix, [&](const bot_row_change& row) {
     if (!row.key.starts_with(prefix))
       return false;
     if (decode_parked(row.value.data).place < place)
-      out.push_back(std::string{delayed_tell_timer} + row.key.substr(delayed_tell_rows.size()));
+      out.push_back(timer_name::of_delayed_tell(row.key.substr(delayed_tell_rows.size())));
     return out.size() < max;
   });
   return out;

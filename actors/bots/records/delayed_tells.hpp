@@ -13,18 +13,15 @@ struct parked_tell {
   mail_place place{}; ///< where the log held it
 };
 
-inline bool is_delayed_tell(std::string_view timer) {
-  return is_timer_of_node(timer) && timer.starts_with(delayed_tell_timer);
-}
 /// Names the sender of this mail in 24 hexadecimal digits.
 std::string sender_id(const bots::actor_mail& mail);
 
 /// Adds the timer and its row to the turn whose cause is `mail`. `arrival`: when that entered the log.
 void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn);
 /// The mail has no type if it was erased.
-parked_tell find_parked_tell(std::string_view timer, const row_scan& rows);
+parked_tell find_parked_tell(const timer_name& timer, const row_scan& rows);
 /// The timers of at most `max` tells that this sender has sent before `place`.
-std::vector<std::string> find_parked_tells(std::string_view sender, const mail_place& place, std::size_t max,
-                                           const row_scan& rows);
+std::vector<timer_name> find_parked_tells(std::string_view sender, const mail_place& place, std::size_t max,
+                                          const row_scan& rows);
 
 } // namespace signet

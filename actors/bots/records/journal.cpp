@@ -1,12 +1,8 @@
 #include "actors/bots/records/journal.hpp"
 
-#include "actor_json.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "invocation_rules.hpp"
 #include "messages/envelope/labels.hpp"
-#include "signet/turn_json.hpp"
-
-#include <cassert>
 
 namespace signet {
 namespace {
@@ -42,22 +38,35 @@ bots::table_row decode_read_row(bytes_view raw) {
   return out;
 }
 
-bool add_step(stored_step stored, journal& to) {
-  storage::reader in{stored.main};
-  to.path = text_field(in);
-  if (const auto number = in.u64(); std::exchange(to.last_number, number) != number)
+std::string path_from(const permalink& bot, const permalink& user, std::string_view origin) {
+  return extend_path(std::string{as_text(bot.view())}.append(as_text(user.view())), origin);
+}
+
+/// What path_of returns for mail. Empty: the entry has no mail, or has it as text.
+std::string usual_path(const journal_entry& entry, const permalink& bot, const permalink& user) {
+  const auto* request = std::get_if<bots::turn_request>(&entry.request);
+  const auto* mail = request != nullptr ? std::get_if<bots::actor_mail>(&request->cause) : nullptr;
+  return mail != nullptr ? path_from(bot, user, "id " + mail->id) : "";
+}
+
+bool add_step(stored_step stored, const journal_owner& owner, journal& to) {
+  auto entry = stored.lacks_part ? std::nullopt : decode_journal_entry(stored.main);
+  if (!entry)
+    return false;
+  if (value(entry->told_at.index) != 0 && !to.origin) {
+    const auto& tell = std::get<bots::actor_mail>(std::get<bots::turn_request>(entry->request).cause);
+    to.origin = {{tell.kind, tell.bot, tell.actor, tell.call}, entry->told_at};
+  }
+  to.path = entry->path.empty() ? usual_path(*entry, owner.bot, owner.user) : std::move(entry->path);
+  if (std::exchange(to.last_number, entry->wait_turn) != entry->wait_turn)
     to.wait = to.length() + 1;
-  auto& step = to.steps.emplace_back();
-  step.awaits = text_field(in);
-  step.fingerprint = text_field(in);
-  step.has_state = in.flag();
-  step.lacks_rows = in.u32() != stored.rows.size();
-  step.request = as_text(in.rest());
-  step.rows = std::move(stored.rows);
+  const bool lacks_rows = entry->rows_read != stored.rows.size();
+  to.steps.push_back({take_request_text(*entry, owner), std::move(entry->awaits), std::move(entry->fingerprint),
+                      entry->has_state, lacks_rows, std::move(stored.rows)});
   to.about = stored.about;
   to.delay_ms = stored.delay_ms;
-  to.size_bytes += bots::size_of(step);
-  return in.good() && !stored.lacks_part;
+  to.size_bytes += bots::size_of(to.steps.back());
+  return true;
 }
 
 void add_part_rows(bytes_view raw, const permalink& about, const std::string& prefix, std::size_t& number,
@@ -69,17 +78,19 @@ void add_part_rows(bytes_view raw, const permalink& about, const std::string& pr
   }
 }
 
-/// Where the mail is in the JSON text of a request.
-std::pair<std::size_t, std::size_t> find_mail_in(const std::string& request) {
-  const auto mail = bots::mail_to_json(std::get<bots::actor_mail>(bots::read_request(request).cause)).dump();
-  const auto at = request.rfind(mail);
-  assert(at != std::string::npos);
-  return {at, mail.size()};
+bool has_row_under(const std::string& prefix, const row_scan& rows) {
+  bool out = false;
+  rows(prefix, [&](const bot_row_change& row) {
+    out = row.key.starts_with(prefix);
+    return false;
+  });
+  return out;
 }
 
 } // namespace
 
-journal load_journal(const storage::invocation_row& invocation, const row_scan& rows, std::size_t first) {
+journal load_journal(const journal_owner& owner, const storage::invocation_row& invocation, const row_scan& rows,
+                     std::size_t first) {
   journal out{.skipped = first};
   std::vector<stored_step> stored;
   const auto prefix = journal_prefix(invocation.id);
@@ -90,12 +101,7 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
       return false;
     if (row.key == prefix) {
       storage::reader in{row.value.data};
-      out.origin = {{.kind = static_cast<bots::mail_kind>(in.u8()),
-                     .bot = text_field(in),
-                     .actor = text_field(in),
-                     .call = in.u64()},
-                    read_place(in),
-                    in.flag()};
+      out.origin = {read_sender(in), read_place(in), in.flag()};
       return true;
     }
     if (const auto of = row.key.substr(prefix.size(), place_digits); std::exchange(step, of) != of)
@@ -106,51 +112,67 @@ journal load_journal(const storage::invocation_row& invocation, const row_scan& 
       stored.back().delay_ms = storage::reader{row.value.data}.u64();
     } else {
       append(stored.back().main, row.value.data);
-      stored.back().about = row.about;
+      if (stored.back().parts == 0) // a later part may hold the signal of another person
+        stored.back().about = row.about;
       stored.back().lacks_part |= !row.key.ends_with(place_text(stored.back().parts++));
     }
     return true;
   });
   out.steps.reserve(stored.size());
   if (first + stored.size() != invocation.steps ||
-      !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), out); }))
+      !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), owner, out); }))
     out.steps.clear();
   return out;
 }
 
 bool has_journal(std::uint64_t invocation, const row_scan& rows) {
-  const auto prefix = journal_prefix(invocation);
-  bool out = false;
-  rows(prefix, [&](const bot_row_change& row) {
-    out = row.key.starts_with(prefix);
-    return false;
-  });
-  return out;
+  return has_row_under(journal_prefix(invocation), rows);
 }
 
-void add_step_rows(const bots::journal_step& step, const step_place& place, std::vector<bot_row_change>& into) {
+bool has_journal_entry(std::uint64_t invocation, std::size_t position, const row_scan& rows) {
+  return has_row_under(journal_prefix(invocation) + place_text(position), rows);
+}
+
+std::optional<journal_entry> find_journal_entry(std::uint64_t invocation, std::size_t position, const row_scan& rows) {
+  const auto prefix = journal_prefix(invocation) + place_text(position) + 'm';
+  bytes raw;
+  rows(prefix, [&](const bot_row_change& row) {
+    const bool is_part = row.key.starts_with(prefix);
+    if (is_part)
+      append(raw, row.value.data);
+    return is_part;
+  });
+  return decode_journal_entry(raw);
+}
+
+std::optional<journal_entry> journal_entry_in(const bot_turn& turn, std::uint64_t invocation) {
+  bytes raw;
+  for (const auto& row : turn.rows)
+    if (is_journal_step(row.key, invocation))
+      append(raw, row.value.data);
+  return decode_journal_entry(raw);
+}
+
+void add_step_rows(journal_entry entry, std::span<const bots::table_row> read, const step_place& place,
+                   std::vector<bot_row_change>& into) {
   const auto prefix = journal_prefix(place.invocation) + place_text(place.step);
-  bytes main;
-  append_field(main, as_bytes(place.path));
-  append_u64(main, place.turn);
-  append_field(main, as_bytes(step.awaits));
-  append_field(main, as_bytes(step.fingerprint));
-  main.push_back(step.has_state ? 1 : 0);
-  append_u32(main, static_cast<std::uint32_t>(step.rows.size()));
-  append(main, as_bytes(step.request));
-  bytes_view rest = main;
+  const auto& request = std::get<bots::turn_request>(entry.request);
+  if (place.form == journal_form::binary && entry.path == usual_path(entry, request.bot, request.user))
+    entry.path.clear();
+  auto [before, cause, after] = encode(entry, place.form);
   std::size_t parts = 0;
-  if (!place.signal_about.is_zero()) {
-    const auto [at, size] = find_mail_in(step.request);
-    const auto before = main.size() - step.request.size() + at;
-    add_part_rows(rest.first(before), place.about, prefix, parts, into);
-    add_part_rows(rest.subspan(before, size), place.signal_about, prefix, parts, into);
-    rest = rest.subspan(before + size);
+  if (place.signal_about.is_zero()) {
+    append(before, cause);
+    append(before, after);
+    add_part_rows(before, place.about, prefix, parts, into);
+  } else {
+    add_part_rows(before, place.about, prefix, parts, into);
+    add_part_rows(cause, place.signal_about, prefix, parts, into);
+    add_part_rows(after, place.about, prefix, parts, into);
   }
-  add_part_rows(rest, place.about, prefix, parts, into);
   if (place.delay_ms > 0)
     into.push_back(delay_row(prefix, place.about, place.delay_ms));
-  for (std::size_t number = 0; const auto& row : step.rows) {
+  for (std::size_t number = 0; const auto& row : read) {
     bytes raw;
     append_field(raw, as_bytes(row.key));
     append(raw, row.about.view());
@@ -160,11 +182,8 @@ void add_step_rows(const bots::journal_step& step, const step_place& place, std:
   }
 }
 
-bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin) {
-  bytes raw{static_cast<std::uint8_t>(origin.mail.kind)};
-  append_field(raw, as_bytes(origin.mail.bot));
-  append_field(raw, as_bytes(origin.mail.actor));
-  append_u64(raw, origin.mail.call);
+bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin, journal_form form) {
+  auto raw = encode_sender(origin.mail, form);
   append_place(raw, origin.place);
   raw.push_back(origin.was_cancelled ? 1 : 0);
   return {journal_prefix(invocation), {}, {false, std::move(raw)}};
@@ -244,18 +263,18 @@ timer_origin read_origin(storage::reader& in) {
 }
 
 bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin) {
-  return {timer_origin_key(timer.name, timer.due), {}, {false, encode_origin(origin)}};
+  return {timer.name.origin_key(timer.due), {}, {false, encode_origin(origin)}};
 }
 
-std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows) {
-  const auto raw = find_row(timer_origin_key(name, due), rows);
+std::optional<timer_origin> find_timer_origin(const timer_name& name, wall_ms due, const row_scan& rows) {
+  const auto raw = find_row(name.origin_key(due), rows);
   if (!raw)
     return std::nullopt;
   storage::reader in{*raw};
   return read_origin(in);
 }
 
-std::string find_timer_id(std::string_view name, wall_ms due, const row_scan& rows) {
+std::string find_timer_id(const timer_name& name, wall_ms due, const row_scan& rows) {
   const auto origin = find_timer_origin(name, due, rows).value_or(timer_origin{});
   return origin.is_next_run ? extend_path(origin.id, "run at " + to_string(due)) : origin.id;
 }
@@ -279,7 +298,7 @@ std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn
     origin = "seal " + sealed->message.hex();
   else
     origin = "turn " + std::to_string(turn.number);
-  return extend_path(std::string{as_text(bot.view())}.append(as_text(turn.user.view())), origin);
+  return path_from(bot, turn.user, origin);
 }
 
 void name_resumption(const journal& of, bots::turn_cause& cause, std::string& timer_id) {

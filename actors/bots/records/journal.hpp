@@ -3,7 +3,7 @@
 // follow.
 //
 //   PREFIX                 who has started this invocation by mail. It is about nobody, so a caller can be refused
-//                          after an erasure
+//                          after an erasure. From feature level 5 on, a tell has this row only once it is cancelled
 //   PREFIX STEP m PART     the step, in parts that fit a row. A signal from another person has parts of its own
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //   PREFIX STEP w          the delay of its wait, from feature level 4 on
@@ -11,8 +11,8 @@
 // A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no
 // log index, so a turn that a restore repeats has the same path.
 
+#include "actors/bots/records/journal_codec.hpp"
 #include "messages/entries/entries.hpp"
-#include "signet/turn.hpp"
 #include "storage/tables/invocation_tables.hpp"
 #include "storage/tables/row_reader.hpp"
 
@@ -43,20 +43,27 @@ struct journal {
   std::size_t length() const { return skipped + steps.size(); }
 };
 /// Reads the steps from `first` up to `invocation.steps`. The origin and the totals need all of them.
-journal load_journal(const storage::invocation_row& invocation, const row_scan& rows, std::size_t first = 0);
+journal load_journal(const journal_owner& owner, const storage::invocation_row& invocation, const row_scan& rows,
+                     std::size_t first = 0);
 /// Whether any row of it is left.
 bool has_journal(std::uint64_t invocation, const row_scan& rows);
+bool has_journal_entry(std::uint64_t invocation, std::size_t position, const row_scan& rows);
+// These return nothing if the entry was erased.
+std::optional<journal_entry> find_journal_entry(std::uint64_t invocation, std::size_t position, const row_scan& rows);
+/// The one that this turn adds.
+std::optional<journal_entry> journal_entry_in(const bot_turn& turn, std::uint64_t invocation);
 
 struct step_place {
-  std::uint64_t invocation = 0, turn = 0;
+  std::uint64_t invocation = 0;
   std::size_t step = 0;
-  std::string path;
+  journal_form form = journal_form::binary;
   permalink about;
   std::uint64_t delay_ms = 0;
   permalink signal_about{}; ///< the person of the mail in this step, if that is not `about`
 };
-void add_step_rows(const bots::journal_step& step, const step_place& place, std::vector<bot_row_change>& into);
-bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin);
+void add_step_rows(journal_entry entry, std::span<const bots::table_row> read, const step_place& place,
+                   std::vector<bot_row_change>& into);
+bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin, journal_form form);
 /// A program computes deadlines from the time of its turn, which checkpoints keep fixed through slow effects and
 /// retries. The node adds the time that has passed since, and hides this delay from the program.
 bot_row_change delay_row(const std::string& prefix, const permalink& about, std::uint64_t delay_ms);
@@ -80,10 +87,10 @@ bytes encode_origin(const timer_origin& origin);
 /// The row of a delayed tell continues behind these fields.
 timer_origin read_origin(storage::reader& in);
 bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin);
-std::optional<timer_origin> find_timer_origin(std::string_view name, wall_ms due, const row_scan& rows);
+std::optional<timer_origin> find_timer_origin(const timer_name& name, wall_ms due, const row_scan& rows);
 
 /// See bots::turn_request. A run of a recurring timer is named by its time, so a restore that loses runs reuses no id.
-std::string find_timer_id(std::string_view name, wall_ms due, const row_scan& rows);
+std::string find_timer_id(const timer_name& name, wall_ms due, const row_scan& rows);
 
 /// `timer_id`: see bots::turn_request.
 std::string path_of(const permalink& bot, const bot_turn& turn, const bots::turn_cause& cause,

@@ -9,8 +9,10 @@
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
 #include "schedule.hpp"
+#include "signet/turn_json.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
 #include <charconv>
@@ -30,9 +32,9 @@ std::vector<bots::actor_address> waits_for(scheduler_context& context, conversat
   const auto id = id_of_actor(who.actor);
   const auto* known = bot == own.id ? queue.find(id) : nullptr;
   const auto party = known ? known->party : context.reads.party(bot, id);
-  if (!party.calling || (bot != own.id && party.answered))
+  if (!party.awaited || (bot != own.id && party.answered))
     return {};
-  auto callees = bots::read_callees(*party.calling, who.bot);
+  auto callees = party.awaited->callee_addresses(who.bot);
   const auto answered_by = [&](const std::string& of_bot, const permalink& actor) {
     std::erase_if(callees, [&](const bots::actor_address& callee) {
       return callee.bot == of_bot && id_of_actor(callee.actor) == actor;
@@ -144,11 +146,12 @@ public:
     }
     std::set<std::string_view> set_later;
     for (auto at = turn_.timers.size(); at-- > 0;)
-      if (const auto& timer = turn_.timers[at];
-          set_later.insert(timer.name).second && value(timer.due) != 0 && !is_deadline_without_journal(timer.name))
+      if (const auto& timer = turn_.timers[at]; set_later.insert(timer.name.stored()).second && value(timer.due) != 0 &&
+                                                !is_deadline_without_journal(timer.name))
         turn_.rows
-            .emplace_back(timer_origin_row(timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name),
-                                                   result_.timers[at].repeat, false, trace_of_timers()}))
+            .emplace_back(
+                timer_origin_row(timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name.stored()),
+                                         result_.timers[at].repeat, false, trace_of_timers()}))
             .about = about({});
     return std::nullopt;
   }
@@ -161,17 +164,20 @@ public:
   std::optional<std::string> add_journal() {
     using enum bots::journal_update::kind;
     const bool ends_wait = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
-    if (ends_wait && interrupts_wait(turn_.cause) && turn_.cause.letter == 0)
-      turn_.timers.insert(turn_.timers.begin(), {std::string{deadline_timer}, {}, {}});
+    turn_.marks.keeps_wait = can_keep_wait();
+    if (ends_wait && interrupts_wait(turn_.cause) && turn_.cause.letter == 0 && !turn_.marks.keeps_wait)
+      turn_.timers.insert(turn_.timers.begin(), {timers::wait_deadline{}, {}, {}});
     const auto update = result_.journal ? result_.journal->what : keep;
     const auto& waiting = where_.party.work.suspended;
     const bool is_asking = waiting && !waiting->calls;
     const bool ends = ends_wait || (update == end && is_asking);
     const bool has_own_journal = inputs_.retried && inputs_.retried->steps > 0;
     if (is_asking && (update == suspend || (ends && !has_own_journal)))
-      turn_.timers.push_back({std::string{ask_timer}, {}, {}});
+      turn_.timers.push_back({timers::question_timeout{}, {}, {}});
     if (update == suspend)
       return add_step();
+    if (turn_.continues_step())
+      add_outcome_for_replay();
     if (delay_ms_ > 0 && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
       turn_.rows.push_back(delay_row(checkpoint_prefix(of_.checkpoints.owner()), {}, delay_ms_));
     if (ends)
@@ -181,10 +187,15 @@ public:
 
   /// Call it when the turn is certain to end with this result.
   void cache_handler() {
-    if (turn_.marks.journal == journal_change::suspends && result_.journal->resumable)
-      queue_.cache().keep(turn_.user, invocation_id(), of_.host, of_.cache_key, std::move(journal_after_));
-    else if (turn_.marks.journal == journal_change::suspends)
-      queue_.cache().erase(turn_.user);
+    if (turn_.marks.journal != journal_change::suspends)
+      return;
+    auto& cache = turn_.continues_step() ? queue_.step_cache() : queue_.cache();
+    if (turn_.continues_step())
+      queue_.cache().follow(turn_.user, invocation_id(), journal_after_);
+    if (result_.journal->resumable)
+      cache.keep(turn_.user, invocation_id(), of_.host, of_.cache_key, std::move(journal_after_));
+    else
+      cache.erase(turn_.user);
   }
 
 private:
@@ -195,14 +206,14 @@ private:
   /// Timers that set each other would make a trace without an end.
   trace_context trace_of_timers() const {
     const auto& cause = turn_.cause;
-    return cause.what == bot_cause::kind::timer && !is_timer_of_node(cause.timer) ? trace_context{}
-                                                                                  : turn_.trace_of_children();
+    return cause.what == bot_cause::kind::timer && !cause.timer.is_of_node() ? trace_context{}
+                                                                             : turn_.trace_of_children();
   }
 
   wall_ms delayed(wall_ms time) const { return bots::with_delay(time, delay_ms_); }
 
-  bool is_deadline_without_journal(std::string_view timer) const {
-    return timer == program_deadline_timer && !result_.journal && storage::makes_call(turn_);
+  bool is_deadline_without_journal(const timer_name& timer) const {
+    return timer.is<timers::program_deadline>() && !result_.journal && storage::makes_call(turn_);
   }
 
   const std::string& path() {
@@ -258,8 +269,45 @@ private:
 
   std::string self() const { return name_as_actor(where_.party.actor, turn_.user); }
 
+  journal_form form() const {
+    return context_.reads.level() >= storage::level_of_continued_steps ? journal_form::binary : journal_form::text;
+  }
+
+  /// Of the steps that the result starts.
+  step_company company_of_steps() const {
+    const auto& update = *result_.journal;
+    if (form() == journal_form::text || update.steps.size() != 1 || update.continues)
+      return step_company::other_steps;
+    const bool calls = std::ranges::count(result_.mail, bots::mail_kind::call, &bots::actor_mail::kind) > 0;
+    const bool is_alone =
+        update.deadline == bots::no_deadline && update.signals.empty() && update.callees.empty() && !calls;
+    return is_alone ? step_company::nothing : step_company::no_steps;
+  }
+
+  bool can_keep_wait() const {
+    if (!of_.repeatable_step || !result_.journal || company_of_steps() != step_company::nothing)
+      return false;
+    auto next = result_.journal->steps.front();
+    next.name = of_.repeatable_step->name;
+    return next == *of_.repeatable_step;
+  }
+
+  bots::turn_request request_to_record(std::vector<bots::table_row>& read) const {
+    return bots::request_to_record(context_.reads.request_for(order_for(where_, of_)), result_, read);
+  }
+
+  /// The outcome of a continued step is nowhere else in the log. Apply deletes this entry with the journal.
+  void add_outcome_for_replay() {
+    std::vector<bots::table_row> read;
+    add_step_rows({.request = request_to_record(read)}, read,
+                  {invocation_id(), inputs_.journal.length(), form(), inputs_.journal.about}, turn_.rows);
+  }
+
   std::optional<std::string> add_step() {
-    const auto step = bots::make_step(context_.reads.request_for(order_for(where_, of_)), result_);
+    const auto& update = *result_.journal;
+    bots::journal_step step{{}, update.awaits, update.fingerprint};
+    auto request = request_to_record(step.rows);
+    step.request = bots::to_line(request); // the limit applies to what a program receives
     const journal none;
     const auto& before = turn_.marks.resumes ? inputs_.journal : none;
     const auto size_bytes = before.size_bytes + bots::size_of(step);
@@ -281,12 +329,28 @@ private:
     if (came != nullptr)
       add_origin(*came);
     const auto signal_about = is_tell_or_call(turn_.cause) && sender != after.about ? sender : permalink{};
-    add_step_rows(step,
-                  {invocation_id(), after.last_number, after.skipped, after.path, after.about, delay_ms_, signal_about},
-                  turn_.rows);
-    add_timers_of_wait();
+    journal_entry entry{.request = std::move(request),
+                        .path = after.path,
+                        .wait_turn = after.last_number,
+                        .awaits = update.awaits,
+                        .fingerprint = update.fingerprint,
+                        .has_state = update.keeps_state,
+                        .rows_read = static_cast<std::uint32_t>(step.rows.size())};
+    if (came != nullptr && has_origin_in_entry(*came))
+      entry.told_at = inputs_.sent_at;
+    if (turn_.marks.keeps_wait)
+      entry.step_name = clean(update.steps.front().name, step_name_bytes_shown);
+    add_step_rows(std::move(entry), step.rows,
+                  {invocation_id(), after.skipped, form(), after.about, delay_ms_, signal_about}, turn_.rows);
+    if (!turn_.marks.keeps_wait)
+      add_timers_of_wait();
     turn_.marks.journal = journal_change::suspends;
     return std::nullopt;
+  }
+
+  /// Nobody waits for an answer to a tell, so its origin need not outlast an erasure.
+  bool has_origin_in_entry(const bots::actor_mail& came) const {
+    return came.kind == bots::mail_kind::tell && form() == journal_form::binary;
   }
 
   void add_origin(const bots::actor_mail& came) {
@@ -297,18 +361,22 @@ private:
       origin->was_cancelled = true;
     else
       return;
-    turn_.rows.push_back(origin_row(invocation_id(), *origin));
+    if (!has_origin_in_entry(came))
+      turn_.rows.push_back(origin_row(invocation_id(), *origin, form()));
   }
 
   void add_timers_of_wait() {
     const auto began = static_cast<std::uint32_t>(journal_after_.wait);
-    if (const auto wait = bots::suspension_of(result_, began); wait.blocks)
-      turn_.timers.push_back({std::string{deadline_timer}, delayed(wait.deadline), to_bytes(as_bytes(wait.callees))});
-    else if (value(wait.deadline) != 0)
+    if (auto wait = wait_of_result(result_, began)) {
+      wait->deadline = delayed(wait->deadline);
+      turn_.timers.push_back(encode_wait(*wait));
+    } else if (const auto deadline = result_.journal->deadline; value(deadline) != 0) {
       turn_.timers.push_back(
-          {std::string{ask_timer}, delayed(wait.deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
+          {timers::question_timeout{}, delayed(deadline), to_bytes(as_bytes(std::to_string(turn_.number)))});
+    }
     for (const auto& wanted : result_.journal->steps) {
-      turn_.timers.push_back(attempt_timer({invocation_id(), began, wanted.index}, {{wanted}}, context_.now.wall));
+      const stored_attempt first{.progress = {wanted}, .company = company_of_steps()};
+      turn_.timers.push_back(attempt_timer({invocation_id(), began, wanted.index}, first, context_.now.wall));
       turn_.rows.push_back(
           step_note_row(turn_.timers.back().name, journal_after_.about, {clean(wanted.name, step_name_bytes_shown)}));
     }
@@ -337,15 +405,16 @@ bot_party read_party(const storage::read_txn& txn, const permalink& bot, const p
                 !read_mailbox(txn, bot, user, {.answers = true}, 1).empty(),
                 read_open_work(txn, bot, user)};
   out.status = read_invocation_status(txn, {bot, user});
-  const std::string timer{out.deadline()};
-  const auto due = get<table::bot_timer_names>(txn, {bot, user, timer});
-  if (!due || !out.work.suspended || !out.work.suspended->calls)
+  if (!out.work.suspended || !out.work.suspended->calls)
     return out;
-  out.calling_until = due->due;
-  // A program may give a timer of its own the name of program_deadline_timer.
-  if (const auto callee = as_text(get<table::bot_timers>(txn, {bot, due->due, user, timer}).value_or(raw_value{}).raw);
-      timer == deadline_timer || bots::names_callee(callee))
-    out.calling = callee;
+  const auto timer = out.deadline();
+  const auto due = get<table::bot_timer_names>(txn, {bot, user, timer.stored()});
+  if (!due)
+    return out;
+  const auto payload = get<table::bot_timers>(txn, {bot, due->due, user, timer.stored()}).value_or(raw_value{}).raw;
+  // A program may give any timer of its own the name of timers::program_deadline.
+  if (timer.is<timers::wait_deadline>() || bots::names_callee(as_text(payload)))
+    out.awaited = decode_wait(due->due, payload);
   return out;
 }
 
@@ -407,8 +476,8 @@ std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_want
   return range.finish(into);
 }
 
-std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
-                                       const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
+std::optional<result_refusal> take_result(scheduler_context& context, conversation_queue& queue,
+                                          const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn) {
   turn.messages = static_cast<std::uint32_t>(result.messages.size());
   for (std::uint32_t i = 0; i < turn.messages; ++i)
     if (const auto& people = result.messages[i].audience; !people.empty())
@@ -417,31 +486,31 @@ std::optional<std::string> take_result(scheduler_context& context, conversation_
     turn.reads.push_back({range.from, range.before, static_cast<std::uint32_t>(range.rows.size())});
   result_writer writer{context, queue, of, result, turn};
   if (auto wrong = writer.add_mail())
-    return wrong;
+    return result_refusal{*wrong};
   if (auto wrong = writer.add_timers())
-    return wrong;
+    return result_refusal{*wrong};
   note_cancellation(context, queue, of.inputs->content.what, turn);
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause) && !(turn.span && turn.span->is_killed);
   } else {
     if (auto wrong =
             bots::validate_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
-      return wrong;
+      return result_refusal{*wrong};
     if (result.state)
       turn.state = bot_memory{result.state->json, result.state->data};
-    if (turn.span)
-      turn.span->wait = wait_after(result);
     turn.seals = result.seals;
     writer.add_rows();
     if (auto excess = writer.add_journal())
-      return excess;
+      return result_refusal{*excess, true};
+    if (turn.span && !turn.marks.keeps_wait)
+      turn.span->wait = wait_after(result);
   }
   if (!turn.has_more())
     return std::nullopt;
-  auto excess = validate_turn_size(turn, result.messages);
-  if (!excess)
-    writer.cache_handler();
-  return excess;
+  if (auto excess = validate_turn_size(turn, result.messages))
+    return result_refusal{*excess, true};
+  writer.cache_handler();
+  return std::nullopt;
 }
 
 } // namespace signet

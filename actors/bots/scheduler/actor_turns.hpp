@@ -21,32 +21,35 @@ bots::actor_mail sent_mail(const storage::read_txn& txn, const permalink& bot, c
 bots::actor_mail without_erased_person(const storage::read_txn& txn, bots::actor_mail mail);
 bots::table_row seen_row(bot_row_change row);
 
-/// The seed of a turn that the node has ended by itself. A replay skips such a turn.
-inline constexpr digest seed_without_handler{{1}};
-
 /// The outage of a turn that waits for the files of this node, or for its queries.
 inline constexpr std::string_view files_outage = "files", queries_outage = "queries";
 /// Whether an effect or a request of this turn has been answered.
 bool has_acted_outside(const bot_turn& turn);
 /// Adds to the turn of a rejected invocation the refusal for its caller.
 void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn);
-/// Of the payload of ask_timer or cancel_timer.
+/// Of the payload of timers::question_timeout or timers::cancellation.
 std::uint64_t number_in(bytes_view payload);
 /// Such a cause resumes a handler only as a signal.
 inline bool is_tell_or_call(const bot_cause& cause) {
-  return (cause.what == bot_cause::kind::mail && !cause.mail.answers) || is_delayed_tell(cause.timer);
+  return (cause.what == bot_cause::kind::mail && !cause.mail.answers) || cause.timer.is<timers::delayed_tell>();
 }
 /// Whether this cause resumes a wait, although it is not the timer for the deadline. Its turn must remove that timer.
 inline bool interrupts_wait(const bot_cause& cause) {
-  return cause.mail.answers || cause.timer == cancel_timer || is_step_outcome(cause.timer) || is_tell_or_call(cause);
+  return cause.mail.answers || cause.timer.is<timers::cancellation>() || cause.timer.is_of_step() ||
+         is_tell_or_call(cause);
 }
 
-// These say why the turn has failed; nothing: it has not.
-/// Adds a range to those that the turn has read.
+/// Adds a range to those that the turn has read, or says which limit that exceeds.
 std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
                                      std::vector<bots::row_range>& into);
+
+/// Why the node does not take a result.
+struct result_refusal {
+  std::string error;
+  bool exceeds_limit = false; ///< so another attempt would fail too
+};
 /// Puts all that a result brings about into `turn`, but the bodies of its messages.
-std::optional<std::string> take_result(scheduler_context& context, conversation_queue& queue,
-                                       const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn);
+std::optional<result_refusal> take_result(scheduler_context& context, conversation_queue& queue,
+                                          const turn_in_progress& of, const bots::turn_result& result, bot_turn& turn);
 
 } // namespace signet

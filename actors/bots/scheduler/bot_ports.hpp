@@ -1,6 +1,7 @@
 #pragma once
 // What goes into bot_core and what comes out: events, orders, and the log's views as an interface of reads.
 
+#include "actors/bots/records/blocking_wait.hpp"
 #include "actors/requests/bot_request.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/envelope/batch.hpp"
@@ -31,13 +32,12 @@ inline bots::version_mark mark_of(const object_place& of) { return {of.object, o
 struct bot_party {
   std::string actor;                   ///< KIND/KEY; empty: a user
   bool is_bot = false;
-  std::optional<std::string> calling;  ///< payload of the timer for the deadline: whom it waits for, one on each line
+  std::optional<blocking_wait> awaited;
   bool answered = false;               ///< an answer waits for it
   storage::open_work work{};
-  wall_ms calling_until{};             ///< when that timer is due
   storage::invocation_status status{};
-  /// The name of that timer.
-  std::string_view deadline() const { return work.suspended && work.suspended->steps > 0 ? deadline_timer : program_deadline_timer; }
+  /// The timer that stores `awaited`.
+  timer_name deadline() const { return storage::deadline_timer_of(work.suspended.value_or(storage::invocation_row{})); }
 };
 
 /// A cause as its program sees it.
@@ -59,6 +59,8 @@ class bot_reads {
 public:
   virtual ~bot_reads() = default;
   virtual bot_standing bot() = 0;
+  /// The feature level, which decides the form of what is written.
+  virtual std::uint32_t level() = 0;
   virtual storage::conversation_row conversation(const permalink& user) = 0;
   /// Messages of this user that wait behind `after`, oldest first, at most `max`.
   virtual std::vector<inbox_position> queue(const permalink& user, inbox_position after, std::size_t max) = 0;
@@ -69,7 +71,7 @@ public:
   virtual std::vector<permalink> arrivals(inbox_position& seen, std::size_t runs_max) = 0;
   struct due {
     permalink user;
-    std::string name;
+    timer_name name;
     wall_ms at{};
   };
   /// Timers due at or before `until`, in order, behind `from`, at most `max`.
@@ -87,8 +89,8 @@ public:
     permalink user;
     bot_cause cause;
   };
-  /// Dead letters that the operator wants tried again.
-  virtual std::vector<retry> retries(std::size_t max) = 0;
+  /// Dead letters from `first` on that the operator wants tried again, at most `max`, in order.
+  virtual std::vector<retry> retries(std::uint64_t first, std::size_t max) = 0;
   /// What the attempts that ended in this dead letter have done outside.
   virtual std::vector<bot_outside_call> outside_of(std::uint64_t letter) = 0;
   virtual std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) = 0;
@@ -130,6 +132,7 @@ struct bot_leads {
 };
 struct bot_woken {};   ///< the inbox may have grown
 struct bot_changed {}; ///< the operator has said something, or another program is deployed
+struct bot_retries_ordered { std::vector<std::uint64_t> letters; };  ///< a cheaper bot_changed, if nothing else has changed
 /// Of the proposal of that number. Errors: unknown_outcome, overloaded, disk_full, not_leader.
 struct bot_answered {
   std::uint64_t number = 0;
@@ -180,7 +183,8 @@ struct bot_presence { permalink user; };  ///< he may have come, or gone
 struct bot_tick {};  ///< the time that wake_bot_at asked for has come, or some other time
 using bot_event = std::variant<bot_leads, bot_woken, bot_changed, bot_answered, bot_host_ready, bot_host_ended, bot_host_starved,
                                bot_host_overdrawn, bot_turn_ended, bot_fetched, bot_presence, bot_tick, bot_nodes, bot_host_lost,
-                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked, bot_host_outdated, bot_step_progressed>;
+                               bot_host_checked, bot_drains, bot_range_read, bot_checkpoint_asked, bot_host_outdated, bot_step_progressed,
+                               bot_retries_ordered>;
 
 // ---- orders ----------------------------------------------------------------------------------------------------------
 

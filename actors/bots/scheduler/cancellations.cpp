@@ -80,7 +80,7 @@ void finish_cancellation(scheduler_context& context, conversation_queue& queue, 
   if (key.substr(space + 1) == "0")
     for (auto& timer :
          find_parked_tells(key.substr(row_prefix.size(), space - row_prefix.size()), *place, removals_max, rows)) {
-      turn.rows.push_back({timer_origin_key(timer, {}), {}, {}}); // the next marker may run before this turn is durable
+      turn.rows.push_back({timer.origin_key(), {}, {}}); // the next marker may run before this turn is durable
       turn.timers.push_back({std::move(timer), {}, {}});
     }
   if (turn.timers.size() == removals_max)

@@ -49,7 +49,7 @@ public:
     if (const auto callback = parse_callback_token(request->callback)) {
       head.what = mail_head::kind::refusal;
       content.type = "text";
-      content.callback = callback->timer;
+      content.callback = callback->timer.stored();
     }
     send(*actor, head, std::move(content));
     end(turn_span::role::request);
@@ -162,7 +162,7 @@ std::optional<std::string> find_answered_callback(const cause_content& content) 
   if (message == nullptr || !is_actor_request(*message))
     return std::nullopt;
   const auto callback = parse_callback_token(parse_actor_request(message->body).value_or(actor_request{}).callback);
-  return callback ? std::optional{callback->timer} : std::nullopt;
+  return callback ? std::optional{callback->timer.stored()} : std::nullopt;
 }
 
 std::optional<trace_context> find_traceparent(const bots::message_arrived& message) {
@@ -185,9 +185,9 @@ bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in
     turn.use_callback(*mail);
   else if (is_answer && is_call_of_client(mail->call) && mail->bot.empty())
     turn.respond(*mail);
-  else if (is_callback_timer(what.turn.cause.timer))
+  else if (what.turn.cause.timer.is<timers::callback_expiry>())
     turn.end(turn_span::role::internal);
-  else if (!content.callback.empty() && !what.turn.marks.resumes && !queue.find(what.turn.user)->party.calling)
+  else if (!content.callback.empty() && !what.turn.marks.resumes && !queue.find(what.turn.user)->party.awaited)
     queue.reject_turn(std::move(what.turn), bots::unawaited_callback_error);
   else
     return false;

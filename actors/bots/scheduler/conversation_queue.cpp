@@ -14,7 +14,7 @@
 namespace signet {
 namespace {
 
-bot_turn begin_record_of(const bot_turn& turn) {
+bot_turn checkpoint_of(const bot_turn& turn) {
   bot_turn record;
   record.user = turn.user;
   record.number = turn.number;
@@ -23,10 +23,10 @@ bot_turn begin_record_of(const bot_turn& turn) {
   record.release = turn.release;
   record.now = turn.now;
   record.seed = turn.seed;
-  record.what = bot_turn::outcome::failed;
+  record.what = bot_turn::outcome::checkpoint;
   record.marks = turn.marks;
   record.span = turn.span;
-  record.marks.journal = journal_change::begins;
+  record.marks.journal = journal_change::unchanged;
   return record;
 }
 
@@ -61,6 +61,12 @@ void conversation_queue::forget() {
   deferred_timeouts_.clear();
   steps_.clear();
   cache_.clear();
+  step_cache_.clear();
+}
+
+void conversation_queue::forget_handler(const permalink& user) {
+  cache_.erase(user);
+  step_cache_.erase(user);
 }
 
 /// work_finder then finds the durable ones again.
@@ -91,6 +97,7 @@ void conversation_queue::look_again(bool same_release) {
       killed.push_back(user);
   }
   cache_.clear(); // a cached handler would miss new settings, and keep what was erased
+  step_cache_.clear();
   reset_steps();
   finder_.search_all();
   for (const auto& user : killed)
@@ -106,6 +113,20 @@ void conversation_queue::came_or_went(const permalink& user) {
     return;
   find_or_load(user).cursors.may_have_presence = true;
   update(user);
+}
+
+void conversation_queue::find_retry(std::uint64_t letter) {
+  for (auto& each : context_.reads.retries(letter, 1))
+    if (each.cause.letter == letter)
+      add_task(each.user, std::move(each.cause));
+}
+
+/// A conversation that was stopped has let go of its tasks, and the operator may already have ordered another retry.
+void conversation_queue::find_work_after_retry(const bot_turn& turn) {
+  for (auto& each : context_.reads.timers_of(turn.user, context_.now.wall))
+    add_task(turn.user, cause_of_timer(std::move(each.name), each.at));
+  finder_.search_seals();
+  find_retry(turn.cause.letter);
 }
 
 loaded_conversation* conversation_queue::find(const permalink& user) {
@@ -154,7 +175,7 @@ loaded_conversation& conversation_queue::reload(const permalink& user, std::size
   for (const auto& each : ended())
     if (each.turn.user == user)
       out.follow_turn(context_, each.turn);
-  cache_.erase(user);
+  forget_handler(user);
   reset_steps();
   finder_.search_tasks();
   return out;
@@ -168,7 +189,7 @@ void conversation_queue::unload(conversation_map::iterator at) {
 
 void conversation_queue::add_task(const permalink& user, bot_cause cause) {
   auto& to = find_or_load(user);
-  if (is_timer(cause) && is_step_timer(cause.timer))
+  if (is_timer(cause) && cause.timer.is_of_step())
     steps_.add(user, cause.timer, cause.due);
   else
     tasks_.insert_task(user, to, std::move(cause));
@@ -182,25 +203,27 @@ std::optional<bot_cause> conversation_queue::find_outcome_before_cancellation(co
   if (what.party.status.killed != 0)
     return std::nullopt;
   // cancel_timer is found before all other timers, and mail can be found before a backlog of them.
-  const bool may_be_unread = next.timer == cancel_timer || finder_.has_unread_timers(kind_of(what.party.actor));
+  const bool may_be_unread =
+      next.timer.is<timers::cancellation>() || finder_.has_unread_timers(kind_of(what.party.actor));
   if (!may_be_unread && !steps_.next_outcome(user, what))
     return std::nullopt;
-  if (next.timer != cancel_timer) {
+  if (!next.timer.is<timers::cancellation>()) {
     const auto content = context_.reads.content_of(user, next, false);
     if (const auto* mail = std::get_if<bots::actor_mail>(&content.what); mail == nullptr || !mail->cancels)
       return std::nullopt;
   }
   for (const auto& each : context_.reads.timers_of(user, bots::no_deadline))
-    if (is_step_outcome(each.name))
+    if (each.name.is<timers::step_outcome>())
       steps_.add(user, each.name, each.at);
   return steps_.next_outcome(user, what);
 }
 
 /// Answers and cancellations come first, and the deadline comes last.
 std::optional<bot_cause> conversation_queue::find_resumption(const permalink& user, loaded_conversation& what) {
-  if (!what.party.calling || what.is_bound() || what.state.is_running() || !what.takes_answers())
+  if (!what.party.awaited || what.is_bound() || what.state.is_running() || !what.takes_answers())
     return std::nullopt;
-  if (!what.tasks.empty() && what.ends_call(what.tasks.front()) && what.tasks.front().timer != deadline_timer)
+  if (!what.tasks.empty() && what.ends_call(what.tasks.front()) &&
+      !what.tasks.front().timer.is<timers::wait_deadline>())
     return find_outcome_before_cancellation(user, what);
   auto outcome = steps_.next_outcome(user, what);
   return outcome ? outcome : find_signal(context_, *this, user, what);
@@ -208,11 +231,11 @@ std::optional<bot_cause> conversation_queue::find_resumption(const permalink& us
 
 /// True if the next turn would be a timeout that overtakes the answer to a callback. Each commit checks this again.
 bool conversation_queue::defer_timeout(const permalink& user, loaded_conversation& what) {
-  if (what.resumption || what.is_bound() || what.tasks.front().timer != deadline_timer || !what.party.calling ||
-      bots::signals_in(*what.party.calling).empty())
+  if (what.resumption || what.is_bound() || !what.tasks.front().timer.is<timers::wait_deadline>() ||
+      !what.party.awaited || what.party.awaited->signals.types.empty())
     return false;
   for (const auto& timer : context_.reads.timers_of(user, bots::no_deadline)) {
-    if (!is_callback_timer(timer.name))
+    if (!timer.name.is<timers::callback_expiry>())
       continue;
     if (callbacks_.has_answer(timer)) {
       deferred_timeouts_.insert(user);
@@ -262,7 +285,7 @@ void conversation_queue::update(const permalink& user) {
   if (what.state.is_queued() || what.state.is_running() || what.unwritten != 0)
     return;
   const bool is_blocked =
-      what.party.calling && !what.is_bound() && (nothing_to_do || !what.ends_call(what.tasks.front()));
+      what.party.awaited && !what.is_bound() && (nothing_to_do || !what.ends_call(what.tasks.front()));
   if (is_blocked && is_worth_keeping(user, what))
     return finder_.stop_counting(what);
   if (is_blocked)
@@ -302,7 +325,7 @@ void conversation_queue::run_again(turn_in_progress what) {
 
 void conversation_queue::add_checkpoint(turn_in_progress& what, std::span<const bot_outside_call> results) {
   what.turn.marks.begun = true;
-  auto record = begin_record_of(what.turn);
+  auto record = checkpoint_of(what.turn);
   end_span(context_, record);
   record.rows = what.checkpoints.next_rows(what.turn, results);
   auto& where = conversations_.at(record.user);
@@ -318,11 +341,11 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   end_span(context_, turn);
   if (auto final_checkpoints = checkpoints)
     final_checkpoints->move_results_to_rows(turn);
-  if (turn.what != bot_turn::outcome::failed)
+  if (turn.is_final())
     set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
   // Mail waits only if its sender's kind has the backlog, which must not delay other kinds.
   const bool can_wait = turn.what == bot_turn::outcome::done && messages.empty() && turn.timers.empty() &&
-                        results.empty() &&
+                        results.empty() && !turn.marks.keeps_wait &&
                         (turn.mail.empty() || ready_.size_of(kind_of(where.party.actor)) >= context_.rules.backlog_min);
   const auto& added = unwritten_.push({.turn = std::move(turn),
                                        .messages = std::move(messages),
@@ -332,7 +355,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   where.follow_turn(context_, added.turn);
   steps_.follow_ended(added.turn);
   if (!where.party.work.suspended)
-    cache_.erase(added.turn.user);
+    forget_handler(added.turn.user);
   loops_.observe(where, added);
   enqueue(added.turn.user, where);
 }
@@ -359,8 +382,9 @@ void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
 void conversation_queue::written(std::size_t count) {
   std::vector<permalink> users{deferred_timeouts_.begin(), deferred_timeouts_.end()};
   deferred_timeouts_.clear();
+  std::vector<bot_turn> retries;
   for (; count > 0; --count) {
-    const auto durable = unwritten_.pop();
+    auto durable = unwritten_.pop();
     const auto& turn = durable.turn;
     count_durable_turn(durable, context_.counts);
     finder_.follow(turn);
@@ -373,16 +397,25 @@ void conversation_queue::written(std::size_t count) {
       if (auto waiting = awaiting_commit_.extract(turn.user))
         unfinished(where.is_isolated()).push_back(std::move(waiting.mapped()));
     }
-    if (turn.what == bot_turn::outcome::failed && !turn.is_begin_record())
+    if (turn.what == bot_turn::outcome::failed)
       retries_.schedule(turn.user, where, is_aborted(turn.user, where));
     users.push_back(turn.user);
+    if (turn.cause.letter != 0 && turn.is_final())
+      retries.push_back(std::move(durable.turn));
   }
+  for (const auto& turn : retries)
+    find_work_after_retry(turn);
   for (const auto& user : users)
     update(user);
 }
 
 void conversation_queue::take_back(std::size_t at, const std::string& why) {
   auto turn = ended()[at].turn;
+  if (turn.continues_step()) { // the step counts, and the turn fails when it has run again
+    auto& where = reload(turn.user, at);
+    where.state.dequeue(context_.now.steady);
+    return end_turn(without_continuation(turn), {});
+  }
   auto checkpoints = ended()[at].checkpoints.value(); // a turn with messages has run a handler
   turn.outside = ended()[at].results;
   std::erase_if(turn.rows, [](const bot_row_change& row) { return is_checkpoint_key(row.key); });

@@ -6,7 +6,7 @@
 //   retry_schedule    counts failures, and holds the conversations that back off
 //   unwritten_turns   holds turns from their end until they are durable
 //   due_steps         holds the timers of steps
-//   handler_cache     knows which suspended handlers the hosts of turns keep in memory
+//   handler_cache     knows which suspended handlers the hosts keep in memory
 //
 // A conversation stays in memory while it is running or has unwritten turns. Everything here can be discarded and read
 // from the store again.
@@ -37,6 +37,8 @@ public:
   void woken() { finder_.wake(); }
   void look_again(bool same_release);
   void came_or_went(const permalink& user);
+  /// Adds its task, if an operator wants this dead letter tried again.
+  void find_retry(std::uint64_t letter);
 
   // Running turns.
   /// The conversations whose turn may start.
@@ -54,6 +56,8 @@ public:
   due_steps& steps() { return steps_; }
   handler_cache& cache() { return cache_; }
   const handler_cache& cache() const { return cache_; }
+  /// The same for the hosts of steps.
+  handler_cache& step_cache() { return step_cache_; }
   bool has_handled(const permalink& user, const bot_cause& cause) const { return unwritten_.has_handled(user, cause); }
   /// Null: this run no longer counts.
   loaded_conversation* find_running(const permalink& user, std::uint64_t run);
@@ -63,6 +67,9 @@ public:
   /// The cause of the turn that is about to start.
   const bot_cause& choose_task(const permalink& user, loaded_conversation& what);
   row_scan rows_of(const permalink& user) const { return unwritten_.rows_of(user); }
+  journal_owner owner_of(const permalink& user) const {
+    return {context_.standing.id, user, conversations_.at(user).party.actor};
+  }
   const unwritten_rows& rows_ahead() const { return unwritten_.rows(); }
   /// Whether an operator has cancelled the failing turn of this conversation.
   bool is_aborted(const permalink& user, const loaded_conversation& what) const;
@@ -100,6 +107,8 @@ private:
   loaded_conversation& reload(const permalink& user, std::size_t from);
   void unload(conversation_map::iterator at);
   void reset_steps();
+  void forget_handler(const permalink& user);
+  void find_work_after_retry(const bot_turn& turn);
   std::optional<bot_cause> find_resumption(const permalink& user, loaded_conversation& what);
   std::optional<bot_cause> find_outcome_before_cancellation(const permalink& user, const loaded_conversation& what);
   bool defer_timeout(const permalink& user, loaded_conversation& what);
@@ -122,7 +131,7 @@ private:
   loop_detector loops_{context_};
   due_steps steps_;
   queued_callbacks callbacks_{context_};
-  handler_cache cache_{context_};
+  handler_cache cache_{context_}, step_cache_{context_};
 };
 
 } // namespace signet

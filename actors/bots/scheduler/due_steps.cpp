@@ -4,16 +4,16 @@ namespace signet {
 
 bool awaits_step(const loaded_conversation& where, const step_id& step) {
   const auto& suspended = where.party.work.suspended;
-  return suspended && suspended->id == step.invocation && where.party.calling &&
-         bots::wait_in(*where.party.calling) == step.wait;
+  return suspended && suspended->id == step.invocation && where.party.awaited &&
+         where.party.awaited->number == step.wait;
 }
 
-void due_steps::add(const permalink& user, const std::string& name, wall_ms due) {
-  if (timers_[user].try_emplace(name, timer{step_of_timer(name), due}).second)
+void due_steps::add(const permalink& user, const timer_name& name, wall_ms due) {
+  if (timers_[user].try_emplace(name, timer{name.step(), due}).second)
     changed_.insert(user);
 }
 
-void due_steps::remove(const permalink& user, const std::string& name) {
+void due_steps::remove(const permalink& user, const timer_name& name) {
   if (const auto found = timers_.find(user);
       found != timers_.end() && found->second.erase(name) > 0 && found->second.empty())
     timers_.erase(found);
@@ -21,19 +21,21 @@ void due_steps::remove(const permalink& user, const std::string& name) {
 
 void due_steps::follow_ended(const bot_turn& turn) {
   mark_changed(turn.user);
-  if (turn.what == bot_turn::outcome::failed || !is_timer(turn.cause) || !is_step_timer(turn.cause.timer))
+  if (!turn.is_final() || !is_timer(turn.cause) || !turn.cause.timer.is_of_step())
     return;
   timers_[turn.user].insert_or_assign(turn.cause.timer, timer{.step = {}, .is_handled = true});
   for (const auto& each : turn.timers)
-    if (is_step_outcome(each.name))
+    if (each.name.is<timers::step_outcome>())
       add(turn.user, each.name, each.due);
 }
 
 void due_steps::follow_durable(const bot_turn& turn, wall_ms now) {
-  if (turn.what != bot_turn::outcome::failed && is_timer(turn.cause))
+  if (turn.is_final() && is_timer(turn.cause))
     remove(turn.user, turn.cause.timer);
+  if (turn.marks.keeps_wait)
+    add(turn.user, turn.cause.timer, turn.cause.due);
   for (const auto& each : turn.timers)
-    if (is_step_timer(each.name) && !is_step_outcome(each.name) && each.due <= now)
+    if (each.name.is<timers::step_attempt>() && each.due <= now)
       add(turn.user, each.name, each.due);
   mark_changed(turn.user);
 }
@@ -47,7 +49,8 @@ const due_steps::timer_map& due_steps::of(const permalink& user) const {
 std::optional<bot_cause> due_steps::next_outcome(const permalink& user, const loaded_conversation& where) const {
   std::optional<bot_cause> out;
   for (const auto& [name, each] : of(user))
-    if (!each.is_handled && is_step_outcome(name) && (!out || each.due < out->due) && awaits_step(where, each.step))
+    if (!each.is_handled && name.is<timers::step_outcome>() && (!out || each.due < out->due) &&
+        awaits_step(where, each.step))
       out = cause_of_timer(name, each.due);
   return out;
 }

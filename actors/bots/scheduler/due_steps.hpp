@@ -20,11 +20,11 @@ public:
     wall_ms due{};
     bool is_handled = false; ///< by a turn that is not durable yet
   };
-  using timer_map = std::map<std::string, timer, std::less<>>;
+  using timer_map = std::map<timer_name, timer>;
 
   /// Has no effect if the timer is known.
-  void add(const permalink& user, const std::string& name, wall_ms due);
-  void remove(const permalink& user, const std::string& name);
+  void add(const permalink& user, const timer_name& name, wall_ms due);
+  void remove(const permalink& user, const timer_name& name);
   void clear() { timers_.clear(); }
   /// An outcome counts from the end of its turn.
   void follow_ended(const bot_turn& turn);
@@ -45,7 +45,7 @@ private:
   std::set<permalink> changed_;
 };
 
-inline bot_cause cause_of_timer(std::string name, wall_ms due) {
+inline bot_cause cause_of_timer(timer_name name, wall_ms due) {
   return {.what = bot_cause::kind::timer, .timer = std::move(name), .due = due, .seal = {}};
 }
 

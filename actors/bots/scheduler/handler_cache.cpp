@@ -1,5 +1,7 @@
 #include "actors/bots/scheduler/handler_cache.hpp"
 
+#include <cassert>
+
 namespace signet {
 namespace {
 
@@ -42,9 +44,22 @@ void handler_cache::keep(const permalink& user, std::uint64_t invocation, std::u
   if (!is_confirmed) // the entry was erased during the run
     drop(host, key);
   kept.seen = is_confirmed ? summary.length() : 0;
+  follow(user, invocation, std::move(summary));
+}
+
+void handler_cache::follow(const permalink& user, std::uint64_t invocation, journal summary) {
+  auto& kept = touch(user, invocation);
+  assert(kept.seen <= summary.length());
   size_bytes_ += summary.size_bytes - kept.summary.size_bytes;
   kept.summary = std::move(summary);
   evict();
+}
+
+void handler_cache::postpone_continuations(const permalink& user, std::uint64_t invocation, std::size_t length) {
+  constexpr std::uint8_t doublings_max = 16;
+  auto& kept = touch(user, invocation);
+  kept.discarded_continuations = std::min<std::uint8_t>(kept.discarded_continuations + 1, doublings_max);
+  kept.continues_from = length + (std::size_t{1} << kept.discarded_continuations);
 }
 
 void handler_cache::erase(const permalink& user) {

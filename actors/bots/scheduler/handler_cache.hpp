@@ -22,6 +22,8 @@ public:
     std::uint64_t host = 0, key = 0; ///< 0: no host has the handler
     std::size_t seen = 0;            ///< turns; 0: the handler has to be replayed
     steady_ms used_at{};
+    std::uint8_t discarded_continuations = 0;
+    std::size_t continues_from = 0; ///< the length of the journal from which a step may be continued again
   };
 
   explicit handler_cache(const scheduler_context& context) : context_{context} {}
@@ -31,6 +33,10 @@ public:
   bots::handler_cache_order use(const permalink& user, std::uint64_t invocation, std::uint64_t host);
   /// The handler under `key` has seen the whole of `summary`. With the key 0, only the summary is kept.
   void keep(const permalink& user, std::uint64_t invocation, std::uint64_t host, std::uint64_t key, journal summary);
+  /// A turn has run in another host. The handler here has to catch up with it.
+  void follow(const permalink& user, std::uint64_t invocation, journal summary);
+  /// A discarded continuation costs a replay, so each one doubles the number of steps that go without.
+  void postpone_continuations(const permalink& user, std::uint64_t invocation, std::size_t length);
   void erase(const permalink& user);
   void clear();
   void forget_host(std::uint64_t host) { dropped_.erase(host); }

@@ -12,23 +12,23 @@ bool changes_timer(const bot_turn& turn, const bot_cause& cause) {
 }
 
 bool loaded_conversation::ends_call(const bot_cause& cause) const {
-  return cause.letter == 0 &&
-         (cause.mail.answers || (party.calling && (cause.timer == party.deadline() || cause.timer == cancel_timer)));
+  return cause.letter == 0 && (cause.mail.answers || (party.awaited && (cause.timer == party.deadline() ||
+                                                                        cause.timer.is<timers::cancellation>())));
 }
 
 /// The retry of one dead letter may wait for a call while another one has stopped the conversation.
 bool loaded_conversation::takes_answers() const {
   using enum storage::conversation_status;
-  return ahead.status == running || (ahead.status == stopped && party.calling);
+  return ahead.status == running || (ahead.status == stopped && party.awaited);
 }
 
 bool loaded_conversation::may_run(const scheduler_context& context) const {
   if (!state.may_start(context.now.steady) || (tasks.empty() && !resumption) || context.standing.row.paused)
     return false;
-  if (has_unwritten_signal && !is_bound() && !resumption && tasks.front().timer == deadline_timer)
+  if (has_unwritten_signal && !is_bound() && !resumption && tasks.front().timer.is<timers::wait_deadline>())
     return false;
   if (takes_answers())
-    return !party.calling || is_bound() || resumption || ends_call(tasks.front());
+    return !party.awaited || is_bound() || resumption || ends_call(tasks.front());
   return ahead.status == storage::conversation_status::stopped && !tasks.empty() && tasks.front().letter != 0;
 }
 
@@ -37,15 +37,15 @@ void loaded_conversation::follow_turn(const scheduler_context& context, const bo
   storage::move_on(ahead, turn);
   follow_calls(context, turn);
   storage::follow_status(party.status, party.work, turn);
-  if (!turn.is_begin_record())
+  if (!turn.is_checkpoint())
     isolation = std::min(isolation, isolation_level::isolated);
   ++unwritten;
   resumption.reset();
-  if (turn.what == bot_turn::outcome::failed)
+  if (!turn.is_final())
     return;
   remove_tasks_of(turn);
   const auto is_used_callback = [](const bot_timer& each) {
-    return value(each.due) == 0 && is_callback_timer(each.name);
+    return value(each.due) == 0 && each.name.is<timers::callback_expiry>();
   };
   has_unwritten_signal = has_unwritten_signal || std::ranges::any_of(turn.timers, is_used_callback);
   cursors.presence_done = std::max(cursors.presence_done, turn.cause.change);
@@ -76,27 +76,25 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
   const auto& cause = turn.cause;
   const bool is_end_of_call = ends_call(cause);
   storage::follow_turn(party.work, turn, context.reads.invocation_of(turn.user, cause.letter));
-  if (turn.what == bot_turn::outcome::failed)
+  if (!turn.is_final())
     return;
   if (is_end_of_call && cause.mail.answers) {
     cursors.answer_done = cause.mail;
     cursors.answer = std::max(cursors.answer, cause.mail);
-  } else if (is_end_of_call && cause.timer != cancel_timer) {
-    party.calling.reset();
-  } else if (party.calling) {
+  } else if (is_end_of_call && !cause.timer.is<timers::cancellation>()) {
+    party.awaited.reset();
+  } else if (party.awaited) {
     cursors.has_taken_signals = cursors.has_taken_signals || cause.what == bot_cause::kind::mail;
   } else if (cause.letter == 0) {
     cursors.mail = std::max(cursors.mail, cause.mail);
   }
   for (const auto& timer : turn.timers) {
-    if (timer.name != deadline_timer && timer.name != program_deadline_timer)
+    if (!timer.name.is<timers::wait_deadline, timers::program_deadline>())
       continue;
-    if (timer.name == deadline_timer)
-      party.calling_until = timer.due;
     if (value(timer.due) == 0)
-      party.calling.reset();
-    else if (timer.name == deadline_timer || storage::makes_call(turn))
-      party.calling = as_text(timer.payload);
+      party.awaited.reset();
+    else if (timer.name.is<timers::wait_deadline>() || storage::makes_call(turn))
+      party.awaited = decode_wait(timer.due, timer.payload);
   }
 }
 

@@ -18,7 +18,7 @@ bool changes_timer(const bot_turn& turn, const bot_cause& cause);
 
 /// No mail up to `after` is one of these signals.
 struct signal_cursor {
-  std::string signals{};
+  awaited_signals signals{};
   mail_place after{};
   std::size_t skipped = 0;
 };
@@ -56,8 +56,8 @@ struct loaded_conversation {
 
   turn_state state;
   std::deque<bot_cause> tasks;
-  std::map<std::string, wall_ms> timers; ///< those in `tasks`, and when they became due: there may be thousands
-  std::optional<bot_cause> resumption;   ///< a signal or the outcome of a step, which comes before `tasks`
+  std::map<timer_name, wall_ms> timers; ///< those in `tasks`, and when they became due: there may be thousands
+  std::optional<bot_cause> resumption;  ///< a signal or the outcome of a step, which comes before `tasks`
   task_cursors cursors;
   retry_history retries;
   admission_ticket admission;

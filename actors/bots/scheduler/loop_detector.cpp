@@ -16,7 +16,7 @@ constexpr std::size_t streaks_max = 64;
 /// A turn feeds a loop if it writes to the bot that has written, tells itself, or sets a timer that is due.
 void loop_detector::observe(const loaded_conversation& what, const ended_turn& ended) {
   const auto& turn = ended.turn;
-  if (what.party.calling && bots::wait_in(*what.party.calling) != 0) // the size of its journal limits such a handler
+  if (what.party.awaited && what.party.awaited->number != 0) // the size of its journal limits such a handler
     return;
   const auto is_due = [&](const bot_timer& timer) { return value(timer.due) != 0 && timer.due <= turn.now; };
   const bool feeds = (what.party.is_bot && std::ranges::count(ended.messages, turn.user, &bots::outgoing::to) > 0) ||

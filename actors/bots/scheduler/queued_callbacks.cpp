@@ -8,7 +8,7 @@ namespace signet {
 
 bool queued_callbacks::has_answer(const bot_reads::due& callback) {
   read_new_messages();
-  const auto [first, last] = answers_.equal_range(callback.name);
+  const auto [first, last] = answers_.equal_range(callback.name.stored());
   return std::any_of(first, last, [&](const auto& each) {
     return each.second.arrival < callback.at && is_queued(each.second) && !is_blocked(each.second.sender);
   });
@@ -54,7 +54,7 @@ bool queued_callbacks::is_queued(const answer& what) const {
 bool queued_callbacks::is_blocked(const permalink& sender) const {
   const auto row = context_.reads.conversation(sender);
   return row.status != storage::conversation_status::running || row.attempts > 0 ||
-         context_.reads.party(context_.standing.id, sender).calling;
+         context_.reads.party(context_.standing.id, sender).awaited.has_value();
 }
 
 } // namespace signet

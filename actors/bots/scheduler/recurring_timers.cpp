@@ -15,7 +15,7 @@ constexpr std::uint64_t fallback_ms = 3'600'000;
 
 void set_next_run(scheduler_context& context, conversation_queue& queue, bot_turn& turn, wall_ms after) {
   const auto& cause = turn.cause;
-  if (!is_timer(cause) || is_timer_of_node(cause.timer) || changes_timer(turn, cause))
+  if (!is_timer(cause) || cause.timer.is_of_node() || changes_timer(turn, cause))
     return;
   const auto origin = find_timer_origin(cause.timer, cause.due, queue.rows_of(turn.user));
   if (!origin || !origin->repeat)
@@ -28,7 +28,7 @@ void set_next_run(scheduler_context& context, conversation_queue& queue, bot_tur
   } catch (const std::invalid_argument& why) { // this node lacks a time zone that an earlier leader had
     context.orders.emplace_back(
         tell_of_bot{"schedule_failed", name_as_actor(actor, turn.user),
-                    "the timer \"" + cause.timer + "\" runs again in an hour, because " + why.what()});
+                    "the timer \"" + cause.timer.stored() + "\" runs again in an hour, because " + why.what()});
   }
   auto content = context.reads.content_of(turn.user, cause, false);
   const auto& timer = turn.timers.emplace_back(
@@ -38,7 +38,7 @@ void set_next_run(scheduler_context& context, conversation_queue& queue, bot_tur
 }
 
 bool is_next_run(const bot_turn& turn, const bot_timer& timer) {
-  const auto row = std::ranges::find(turn.rows, timer_origin_key(timer.name, timer.due), &bot_row_change::key);
+  const auto row = std::ranges::find(turn.rows, timer.name.origin_key(timer.due), &bot_row_change::key);
   if (row == turn.rows.end())
     return false;
   storage::reader in{row->value.data};

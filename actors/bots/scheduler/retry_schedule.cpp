@@ -29,8 +29,8 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
       turn.trace = report.trace;
       what.checkpoints.give_up(turn);
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
-      if (where.party.calling && interrupts_wait(turn.cause))
-        turn.timers.push_back({std::string{where.party.deadline()}, {}, {}});
+      if (where.party.awaited && interrupts_wait(turn.cause))
+        turn.timers.push_back({where.party.deadline(), {}, {}});
     } else {
       turn.what = bot_turn::outcome::failed;
       turn.trace = turn.span ? report.trace : "";

@@ -32,7 +32,7 @@ public:
   std::optional<bot_cause> among_delayed_tells() {
     std::optional<bot_cause> out;
     for (const auto& timer : context_.reads.timers_of(user_, context_.now.wall)) {
-      if (!is_delayed_tell(timer.name) || (out && out->due <= timer.at))
+      if (!timer.name.is<timers::delayed_tell>() || (out && out->due <= timer.at))
         continue;
       const auto parked = find_parked_tell(timer.name, queue_.rows_of(user_));
       if (auto cause = cause_of_timer(timer.name, timer.at); matches(cause, parked.mail, parked.place))
@@ -43,7 +43,7 @@ public:
 
 private:
   bool matches(const bot_cause& cause, const bots::actor_mail& mail, const mail_place& place) {
-    return bots::is_signal(mail, cursor_.signals, context_.now.wall) && !queue_.has_handled(user_, cause) &&
+    return cursor_.signals.include(mail, context_.now.wall) && !queue_.has_handled(user_, cause) &&
            !was_cancelled(queue_, user_, mail, place);
   }
 
@@ -57,12 +57,12 @@ private:
 
 std::optional<bot_cause> find_signal(scheduler_context& context, conversation_queue& queue, const permalink& user,
                                      loaded_conversation& where) {
-  const auto signals = bots::signals_in(where.party.calling.value());
-  if (signals.empty())
+  const auto& signals = where.party.awaited.value().signals;
+  if (signals.types.empty())
     return std::nullopt;
   auto& cursor = where.cursors.signal;
   if (cursor.signals != signals)
-    cursor = {std::string{signals}};
+    cursor = {signals};
   signal_search search{context, queue, user, cursor};
   auto mail = search.in_mailbox(where.party.status.wait.id);
   auto delayed = search.among_delayed_tells();

@@ -67,7 +67,7 @@ bool task_reader::read_mail(const permalink& user, loaded_conversation& to, mail
 
 void task_reader::read_timers(const permalink& user, loaded_conversation& to) const {
   for (auto& each : context_.reads.timers_of(user, context_.now.wall))
-    if (!is_step_timer(each.name))
+    if (!each.name.is_of_step())
       insert_task(user, to,
                   {.what = bot_cause::kind::timer, .timer = std::move(each.name), .due = each.at, .seal = {}});
 }
@@ -78,11 +78,11 @@ void task_reader::add_answers(const permalink& user, loaded_conversation& to) co
   if (to.party.answered)
     to.party.answered = read_mail(user, to, to.cursors.answer);
   // Answers come first also if the actor does not wait, because a cancellation overtakes the mail that it cancels.
-  if (to.state.is_running() || to.tasks.empty() || (!to.party.calling && to.tasks.front().letter != 0))
+  if (to.state.is_running() || to.tasks.empty() || (!to.party.awaited && to.tasks.front().letter != 0))
     return;
   const auto is_answer = [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; };
   auto next = to.cursors.answer > to.cursors.answer_done ? std::ranges::find_if(to.tasks, is_answer) : to.tasks.end();
-  if (next == to.tasks.end() && to.party.calling)
+  if (next == to.tasks.end() && to.party.awaited)
     next = std::ranges::find_if(to.tasks, [&](const bot_cause& each) { return to.ends_call(each); });
   if (next != to.tasks.end())
     std::rotate(to.tasks.begin(), next, next + 1);
@@ -132,7 +132,7 @@ void task_reader::insert_task(const permalink& user, loaded_conversation& to, bo
 
 void task_reader::order_tasks(const permalink& user, loaded_conversation& what, bool has_unread_timers) const {
   auto& tasks = what.tasks;
-  if (what.is_bound() || what.party.calling || tasks.front().letter != 0 || tasks.front().mail.answers)
+  if (what.is_bound() || what.party.awaited || tasks.front().letter != 0 || tasks.front().mail.answers)
     return;
   if (what.timers.empty() && has_unread_timers)
     read_timers(user, what);

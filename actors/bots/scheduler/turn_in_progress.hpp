@@ -29,6 +29,8 @@ struct turn_in_progress {
   std::uint64_t changes = 0;                   ///< scheduler_context::changes at the last run
   std::uint64_t host = 0, cache_key = 0;       ///< of the last run; the key is 0 if the host does not keep the handler
   bool is_from_cache = false;                  ///< the last run was not given its journal
+  /// Of a turn that continues a step: that step, if its timer can serve another one like it.
+  std::optional<bots::step_wanted> repeatable_step{};
   bool may_act() const {
     return turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED") ? turn.marks.begun : checkpoints.cover(turn);
   }

@@ -11,11 +11,12 @@ namespace {
 /// The invocation whose journal this cause might resume.
 std::optional<storage::invocation_row> find_resumable(const bot_party& party, const bot_cause& cause,
                                                       const std::optional<storage::invocation_row>& retried) {
-  if (cause.timer == cancel_timer || cause.timer == ask_timer) { // the payload of the timer says whether it fits
+  if (cause.timer.is<timers::cancellation>() ||
+      cause.timer.is<timers::question_timeout>()) { // the payload of the timer says whether it fits
     const auto& candidate = retried && retried->steps > 0 ? retried : party.work.suspended;
     return candidate && candidate->steps > 0 ? candidate : std::nullopt;
   }
-  const bool ends_call = interrupts_wait(cause) || cause.timer == deadline_timer;
+  const bool ends_call = interrupts_wait(cause) || cause.timer.is<timers::wait_deadline>();
   const auto& candidate = ends_call && cause.letter != 0 ? retried : party.work.suspended;
   const bool fits =
       candidate && candidate->steps > 0 && (candidate->calls ? ends_call : cause.what == bot_cause::kind::message);
@@ -26,17 +27,17 @@ std::optional<storage::invocation_row> find_resumable(const bot_party& party, co
 journal find_journal(scheduler_context& context, const conversation_queue& queue, const bot_turn& turn,
                      const storage::invocation_row& invocation) {
   const auto* cached = queue.cache().find(turn.user, invocation.id);
-  // An erasure ends a wait with cancel_timer, and may not have been reported yet.
+  // An erasure ends a wait with a cancellation, and may not have been reported yet.
   const bool is_current = cached != nullptr && cached->summary.length() == invocation.steps &&
-                          turn.cause.timer != cancel_timer &&
+                          !turn.cause.timer.is<timers::cancellation>() &&
                           (cached->summary.about.is_zero() || !context.reads.is_erased(cached->summary.about));
-  return is_current ? cached->summary : load_journal(invocation, queue.rows_of(turn.user));
+  return is_current ? cached->summary : load_journal(queue.owner_of(turn.user), invocation, queue.rows_of(turn.user));
 }
 
 /// Gives a signal or the outcome of a step the form of an answer.
 void present_as_answer(const conversation_queue& queue, const bot_turn& turn, turn_inputs& inputs) {
   auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
-  if (is_step_outcome(turn.cause.timer)) {
+  if (turn.cause.timer.is<timers::step_outcome>()) {
     *mail = find_step_outcome(turn.cause.timer, queue.rows_of(turn.user)); // it may not be in the store yet
     mail->call = inputs.journal.last_number;
   } else if (is_tell_or_call(turn.cause) && value(mail->due) == 0) {
@@ -51,14 +52,14 @@ bool is_cancelled(const turn_inputs& inputs, const bot_cause& cause) {
   const auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
   if (mail == nullptr || !mail->cancels || !inputs.invocation)
     return false;
-  if (cause.timer == cancel_timer)
+  if (cause.timer.is<timers::cancellation>())
     return mail->call == inputs.invocation->id;
   return cause.letter != 0 || (inputs.journal.origin && cancels(*mail, cause.mail, *inputs.journal.origin));
 }
 
 /// Whether the cause is the timeout of the question at which the invocation in `inputs` waits.
 bool is_timeout_of_question(const turn_inputs& inputs, const bot_cause& cause) {
-  return cause.timer == ask_timer && !inputs.journal.steps.empty() &&
+  return cause.timer.is<timers::question_timeout>() && !inputs.journal.steps.empty() &&
          inputs.journal.last_number == number_in(std::get<bots::timer_fired>(inputs.content.what).payload);
 }
 
@@ -72,7 +73,7 @@ std::optional<pin> find_pin(const bot_party& party, const bot_turn& turn) {
   if (begun)
     return pin{begun->release, begun->moved};
   // A conversation that calls handles nothing but the end of the call.
-  if (turn.cause.letter == 0 && suspended && suspended->pinned && (turn.marks.resumes || party.calling))
+  if (turn.cause.letter == 0 && suspended && suspended->pinned && (turn.marks.resumes || party.awaited))
     return pin{suspended->release, suspended->moved};
   return std::nullopt;
 }
@@ -128,25 +129,47 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
     inputs.journal = find_journal(context, queue, turn, *inputs.invocation);
     present_as_answer(queue, turn, inputs);
   }
-  inputs.sent_at =
-      is_delayed_tell(cause.timer) ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place : cause.mail;
+  inputs.sent_at = cause.timer.is<timers::delayed_tell>()
+                       ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place
+                       : cause.mail;
   const auto& steps = inputs.journal.steps;
   const bool times_out = is_timeout_of_question(inputs, cause);
-  auto start = bots::decide_turn_start(inputs.content.what, {.is_retry = cause.letter != 0,
-                                                             .is_calling = where.party.calling && !is_erased,
-                                                             .is_deadline = cause.timer == deadline_timer || times_out,
-                                                             .follows_retry = inputs.content.follows_retry,
-                                                             .has_journal = inputs.invocation.has_value(),
-                                                             .last_step = steps.empty() ? nullptr : &steps.back(),
-                                                             .last_number = inputs.journal.last_number,
-                                                             .is_cancelled = is_cancelled(inputs, cause)});
-  if ((is_erased && start.what != bots::turn_start::kind::is_late) || (cause.timer == ask_timer && !times_out))
+  auto start =
+      bots::decide_turn_start(inputs.content.what, {.is_retry = cause.letter != 0,
+                                                    .is_calling = where.party.awaited && !is_erased,
+                                                    .is_deadline = cause.timer.is<timers::wait_deadline>() || times_out,
+                                                    .follows_retry = inputs.content.follows_retry,
+                                                    .has_journal = inputs.invocation.has_value(),
+                                                    .last_step = steps.empty() ? nullptr : &steps.back(),
+                                                    .last_number = inputs.journal.last_number,
+                                                    .is_cancelled = is_cancelled(inputs, cause)});
+  if ((is_erased && start.what != bots::turn_start::kind::is_late) ||
+      (cause.timer.is<timers::question_timeout>() && !times_out))
     start = {bots::turn_start::kind::is_skipped};
   turn.marks.resumes = start.what == bots::turn_start::kind::resumes;
   if (turn.marks.resumes)
     name_resumption(inputs.journal, inputs.content.what, inputs.content.timer_id);
   what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
   return start;
+}
+
+bool load_inputs_of_continuation(scheduler_context& context, const conversation_queue& queue,
+                                 const loaded_conversation& where, turn_in_progress& what) {
+  const auto& invocation = where.party.work.suspended.value();
+  turn_inputs inputs{
+      .content = {}, .invocation = invocation, .journal = find_journal(context, queue, what.turn, invocation)};
+  if (inputs.journal.steps.empty())
+    return false;
+  inputs.content.what =
+      bots::actor_mail{.kind = bots::mail_kind::answer,
+                       .actor = std::string{bots::step_sender} + std::to_string(what.turn.cause.timer.step().index),
+                       .call = inputs.journal.last_number};
+  name_resumption(inputs.journal, inputs.content.what, inputs.content.timer_id);
+  inputs.journal.skipped = inputs.journal.length(); // the program has the handler, and so needs no steps
+  inputs.journal.steps.clear();
+  what.turn.marks.resumes = true;
+  what.inputs = std::make_shared<const turn_inputs>(std::move(inputs));
+  return true;
 }
 
 bool is_ended_by_erasure(scheduler_context& context, const conversation_queue& queue, const loaded_conversation& where,
@@ -213,13 +236,15 @@ bool add_journal(conversation_queue& queue, turn_in_progress& what, run_bot_turn
   if (queue.cache().find(user, invocation.id) != nullptr && !what.is_given_up()) {
     order.cache = queue.cache().use(user, invocation.id, order.host);
     what.cache_key = order.cache->key;
-    what.is_from_cache = order.cache->from == invocation.steps;
-    if (what.is_from_cache)
-      return true;
-    order.cache->from = 0;
+    what.is_from_cache = order.cache->from > 0;
   }
+  const std::size_t first = order.cache ? order.cache->from : 0; // later turns may have run in the host of a step
+  assert(first <= invocation.steps);
+  if (first == invocation.steps)
+    return true;
   const auto& steps = what.inputs->journal.steps;
-  order.journal = steps.back().request.empty() ? load_journal(invocation, queue.rows_of(user)).steps : steps;
+  const bool is_loaded = first == 0 && !steps.back().request.empty();
+  order.journal = is_loaded ? steps : load_journal(queue.owner_of(user), invocation, queue.rows_of(user), first).steps;
   if (order.journal.empty())
     queue.cache().erase(user);
   return !order.journal.empty();

@@ -9,6 +9,10 @@ namespace signet {
 /// Reads the cause and the journal of a turn into `what`, and decides how it begins.
 bots::turn_start load_inputs(scheduler_context& context, const conversation_queue& queue,
                              const loaded_conversation& where, turn_in_progress& what);
+/// The same for the turn that a running step will cause, whose mail still lacks the outcome. False: the journal is
+/// gone.
+bool load_inputs_of_continuation(scheduler_context& context, const conversation_queue& queue,
+                                 const loaded_conversation& where, turn_in_progress& what);
 /// Continues from the checkpoints of earlier attempts, if there are any. Call it after load_inputs.
 void load_checkpoints(const conversation_queue& queue, const loaded_conversation& where, turn_in_progress& what);
 /// Whether an erasure has deleted the cause or the journal since the turn read them. Such a turn must neither run again

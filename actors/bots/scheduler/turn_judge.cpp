@@ -49,7 +49,7 @@ std::optional<std::string> judge_result(const bots::turn_result& result) {
   if (result.timers.size() > bots::turn_timers_max)
     return "it set " + std::to_string(result.timers.size()) + " timers; the limit is " + std::to_string(bots::turn_timers_max);
   for (const auto& timer : result.timers)
-    if (timer.name.empty() || !is_text(timer.name, is_callback_timer(timer.name) ? timer.name.size() : bot_timer_name_bytes_max) ||
+    if (const timer_name name{timer.name}; !name.is_valid() || name.is_of_node() || !is_text(timer.name, timer.name.size()) ||
         timer.payload.size() > bot_timer_payload_bytes_max || timer.due == wall_ms{})
       return "it set a timer whose name, payload or time is out of range";
   if (result.seals.size() > result.messages.size() + 1 ||

@@ -49,7 +49,7 @@ trace_context trace_of_cause(const conversation_queue& queue, const turn_in_prog
 /// It is closed if the turn begins an invocation.
 storage::invocation_phase find_phase(const loaded_conversation& where, const turn_in_progress& what) {
   const auto& [turn, status] = std::tie(what.turn, where.party.status);
-  const bool ends_call_without_journal = where.party.calling && where.party.deadline() == program_deadline_timer;
+  const bool ends_call_without_journal = where.party.awaited && where.party.deadline().is<timers::program_deadline>();
   if (status.turn.is_open() && turn.attempt > 1)
     return status.turn;
   if (turn.cause.letter != 0)
@@ -115,7 +115,7 @@ invocation_state wait_after(const bots::turn_result& result) {
 /// The answer to a question is not given up unless it has failed; the cancellation behind it ends the dialogue.
 bool is_killed(const loaded_conversation& where, const bot_turn& turn) {
   return turn.span && turn.span->invocation == where.party.status.killed &&
-         (where.is_bound() || where.party.calling || turn.cause.timer == cancel_timer);
+         (where.is_bound() || where.party.awaited || turn.cause.timer.is<timers::cancellation>());
 }
 
 } // namespace signet

@@ -18,7 +18,7 @@ row_scan unwritten_turns::rows_of(const permalink& user) const {
 
 bool unwritten_turns::has_handled(const permalink& user, const bot_cause& cause) const {
   return std::ranges::any_of(turns_, [&](const ended_turn& each) {
-    return each.turn.user == user && each.turn.what != bot_turn::outcome::failed &&
+    return each.turn.user == user && each.turn.is_final() &&
            (each.turn.cause == cause || changes_timer(each.turn, cause));
   });
 }
@@ -30,7 +30,7 @@ steady_ms unwritten_turns::write_at(std::size_t ready) const {
   if (ready >= context_.rules.backlog_min && is_small && std::ranges::all_of(turns_, &ended_turn::can_wait))
     return turns_.front().ended_at + context_.rules.backlog_delay_ms;
   const auto is_outcome = [](const ended_turn& each) {
-    return std::ranges::any_of(each.turn.timers, is_step_outcome, &bot_timer::name);
+    return std::ranges::any_of(each.turn.timers, &timer_name::is<timers::step_outcome>, &bot_timer::name);
   };
   return std::ranges::all_of(turns_, is_outcome) ? turns_.front().ended_at + context_.rules.step_outcome_delay_ms
                                                  : steady_ms{};

@@ -48,14 +48,19 @@ void work_finder::search_all() {
 
 void work_finder::search_tasks() {
   timers_read_.reset();
+  has_timers_ = true;
+  retries_from_ = 0;
+  search_seals();
+}
+
+void work_finder::search_seals() {
   seals_read_.reset();
-  has_timers_ = has_retries_ = true;
-  seals_at_ = context_.now.steady;
+  seals_at_ = std::min(seals_at_, context_.now.steady);
 }
 
 void work_finder::follow(const bot_turn& turn) {
   for (const auto& timer : turn.timers) {
-    if (value(timer.due) == 0 || (is_step_timer(timer.name) && timer.due <= context_.now.wall)) // due_steps has it
+    if (value(timer.due) == 0 || (timer.name.is_of_step() && timer.due <= context_.now.wall)) // due_steps has it
       continue;
     if (timers_read_ && timer.due <= timers_read_->at)
       timers_read_ = {{}, {}, timer.due};
@@ -64,10 +69,8 @@ void work_finder::follow(const bot_turn& turn) {
     else if (value(next_timer_) == 0 || timer.due < next_timer_)
       next_timer_ = timer.due;
   }
-  if (turn.cause.letter != 0 && !turn.is_begin_record()) // a stopped conversation may continue
-    search_tasks();
-  const bool has_outlived_kill =
-      turn.cause.timer == cancel_timer && context_.reads.party(context_.standing.id, turn.user).status.killed != 0;
+  const bool has_outlived_kill = turn.cause.timer.is<timers::cancellation>() &&
+                                 context_.reads.party(context_.standing.id, turn.user).status.killed != 0;
   if (has_outlived_kill || suspends_for_erased_person(context_.reads, turn)) {
     has_timers_ = true;
     timers_read_.reset();
@@ -241,9 +244,18 @@ void work_finder::step() {
   find_timers();
   find_users();
   find_seals();
-  if (std::exchange(has_retries_, false))
-    for (const auto& each : context_.reads.retries(read_at_once))
-      loaded_.add_task(each.user, each.cause);
+  find_retries();
+}
+
+bool work_finder::wants_retries() const { return retries_from_ && ready_.size() < read_at_once; }
+
+void work_finder::find_retries() {
+  if (!wants_retries())
+    return;
+  const auto found = context_.reads.retries(*retries_from_, read_at_once);
+  retries_from_ = found.size() == read_at_once ? std::optional{found.back().cause.letter + 1} : std::nullopt;
+  for (const auto& each : found)
+    loaded_.add_task(each.user, each.cause);
 }
 
 /// Only when there is room for many, because each read of a backlog fetches many rows.
@@ -257,7 +269,7 @@ steady_ms work_finder::next_step() const {
     const auto& [kind, state] = each;
     return (state.mail_after || state.timers_after) && ready_.size_of(kind) == 0 && wants_backlog(kind, state);
   };
-  if (has_mail_ || has_timers_ || has_retries_ || std::ranges::any_of(kinds_, is_starving))
+  if (has_mail_ || has_timers_ || wants_retries() || std::ranges::any_of(kinds_, is_starving))
     return context_.now.steady;
   auto at = never;
   if (seals_at_ != never)
@@ -272,7 +284,7 @@ steady_ms work_finder::next_step() const {
 
 void work_finder::admit(const permalink& user, loaded_conversation& what) {
   ++state_of(kind_of(what.party.actor)).loaded;
-  what.admission = {.has_unread_tasks = unloaded_.erase(user) > 0 || (has_unlisted_unloaded_ && what.party.calling)};
+  what.admission = {.has_unread_tasks = unloaded_.erase(user) > 0 || (has_unlisted_unloaded_ && what.party.awaited)};
 }
 
 void work_finder::stop_counting(loaded_conversation& what) {
@@ -297,11 +309,10 @@ void work_finder::note_unread_tasks(const permalink& user, const loaded_conversa
 }
 
 bool work_finder::recover_unread_tasks(loaded_conversation& what) {
-  if (what.party.calling || !std::exchange(what.admission.has_unread_tasks, false))
+  if (what.party.awaited || !std::exchange(what.admission.has_unread_tasks, false))
     return false;
-  has_retries_ = true;
-  seals_read_.reset();
-  seals_at_ = std::min(seals_at_, context_.now.steady);
+  retries_from_ = 0;
+  search_seals();
   return true;
 }
 

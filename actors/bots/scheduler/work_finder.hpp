@@ -45,6 +45,7 @@ public:
   void search_all();
   /// Searches again for timers, seals and retries, which are otherwise found only once.
   void search_tasks();
+  void search_seals();
   /// Looks for the work that a durable turn has caused.
   void follow(const bot_turn& turn);
 
@@ -76,6 +77,8 @@ private:
   void find_timers();
   void find_users();
   void find_seals();
+  void find_retries();
+  bool wants_retries() const;
   void read_mail_backlog(const std::string& kind, kind_state& of);
   void read_timer_backlog(const std::string& kind, kind_state& of);
 
@@ -94,7 +97,8 @@ private:
   mail_place mail_seen_{};
   std::optional<bot_reads::due> timers_read_;
   std::optional<storage::bot_seal_found> seals_read_;
-  bool has_messages_ = false, has_mail_ = false, has_timers_ = false, has_retries_ = false;
+  std::optional<std::uint64_t> retries_from_; // nothing: all were found
+  bool has_messages_ = false, has_mail_ = false, has_timers_ = false;
   wall_ms next_timer_{}; // 0: there is none
   steady_ms seals_at_ = never;
 };

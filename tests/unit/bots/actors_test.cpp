@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_call_from_before_journals_is_pinned_when_the_level_rises_
                          call.actor,
                          {mail_head::kind::call, call.call, call.deadline, turn.user},
                          encode_mail({call.type, call.body})});
-    turn.timers.push_back({std::string{program_deadline_timer}, call.deadline, to_bytes(as_bytes("/box/b"))});
+    turn.timers.push_back({timers::program_deadline{}, call.deadline, to_bytes(as_bytes("/box/b"))});
     it.commit_by_hand(turn);
 
     const auto first = it.row().release;
@@ -185,7 +185,7 @@ BOOST_FIXTURE_TEST_CASE(retention_deletes_the_journal_of_a_dead_letter, juggling
   };
   order(todo::resume, 0, id_of_actor("box/b"));
   advance(5'000);
-  BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 2));
+  BOOST_TEST((dead_letters().size() == 1 && world.env->read().count(storage::table::actor_rows::ref) == 1));
   world.now = wall_ms{value(world.now) + 5'000};
   must_apply(retention_entry({.what = retention_command::kind::step, .place = 4'096, .until = world.now}));
   BOOST_TEST(world.env->read().count(storage::table::actor_rows::ref) == 0U);

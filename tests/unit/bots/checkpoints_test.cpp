@@ -304,12 +304,11 @@ BOOST_AUTO_TEST_CASE(a_call_that_has_acted_completes_after_an_upgrade_that_outla
     callee.number = 1;
     callee.cause.what = bot_cause::kind::mail;
     callee.cause.mail = s.reads.mailbox(s.job, {}, 1).at(0);
-    callee.what = bot_turn::outcome::failed;
+    callee.what = bot_turn::outcome::checkpoint;
     callee.marks.begun = true;
-    callee.marks.journal = journal_change::begins;
     s.commit_by_hand(callee);
     if (has_failed) {
-      callee.marks.journal = journal_change::unchanged;
+      callee.what = bot_turn::outcome::failed;
       callee.error = "down";
       callee.outside = {{"a", to_bytes(as_bytes("private result a"))}};
       s.commit_by_hand(callee);

@@ -90,7 +90,9 @@ struct stage {
   }
   void order(bot_order_given::kind what, std::uint64_t number = 0, const permalink& user = {}) {
     must_apply(bot_ordered_entry({bot(), what, number, user}));
-    if (core)
+    if (core && what == bot_order_given::kind::retry)
+      feed(bot_retries_ordered{{number}});
+    else if (core)
       feed(bot_changed{});
   }
   void say(std::size_t who, std::string_view text, std::size_t count = 1) {

@@ -1054,7 +1054,7 @@ struct model {
     if (cause.what == bot_cause::kind::message)
       return !talk.waiting.empty() && talk.waiting.front() == value(cause.position);
     if (cause.what == bot_cause::kind::timer)
-      return talk.timers.contains(cause.timer) && talk.timers.at(cause.timer).due == cause.due;
+      return talk.timers.contains(cause.timer.stored()) && talk.timers.at(cause.timer.stored()).due == cause.due;
     return older_log;  // nobody comes or goes here
   }
   bool may_run(std::size_t user, const bot_cause& cause) const {
@@ -1088,8 +1088,8 @@ struct model {
     } else if (cause.what == bot_cause::kind::message) {
       talk.waiting.pop_front();
     } else if (cause.what == bot_cause::kind::timer) {
-      gone.payload = talk.timers[cause.timer].payload;
-      talk.timers.erase(cause.timer);
+      gone.payload = talk.timers[cause.timer.stored()].payload;
+      talk.timers.erase(cause.timer.stored());
     }
     ++talk.turn;
     talk.attempts = 0;
@@ -1117,9 +1117,9 @@ struct model {
     if (turn.state)
       talk.memory = turn.state->data;
     for (const auto& timer : turn.timers) {
-      talk.timers.erase(timer.name);
+      talk.timers.erase(timer.name.stored());
       if (timer.due != wall_ms{})
-        talk.timers[timer.name] = timer;
+        talk.timers[timer.name.stored()] = timer;
     }
     if (turn.cause.letter != 0)
       talk.go_on_behind(turn.cause.letter);

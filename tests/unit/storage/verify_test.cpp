@@ -176,8 +176,8 @@ struct sample {
     std::array turns{testing::turn_of(guest.id(), 2, testing::message_at(inbox_position{head - 1})),
                      testing::turn_of(guest.id(), 3, testing::message_at(inbox_position{head}))};
     turns[0].marks.journal = journal_change::suspends;
-    turns[1].what = bot_turn::outcome::failed;
-    turns[1].marks = {.journal = journal_change::begins, .begun = true};
+    turns[1].what = bot_turn::outcome::checkpoint;
+    turns[1].marks = {.begun = true};
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, turns, {}));
     world.apply(retention_entry({.what = kind::person, .node = "a", .who = world.join().id()}));  // its purge stays queued
     world.apply(level_raised_entry(4));  // lists the open invocations
