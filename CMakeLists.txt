@@ -69,7 +69,8 @@ add_subdirectory(tools/cli)
 # The simulator and the tests of storage and bots spend their time in these libraries. The others take too long to optimise.
 # This must not depend on SIGNET_TESTS: tools/demo builds without the tests, and its program is the one that they run.
 if(SIGNET_QUICK_BUILD AND SIGNET_TEST_HOOKS)
-  foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions signet_bot_turn signet_bot signet_world)
+  foreach(library IN ITEMS signet_bytes signet_messages signet_mqtt signet_storage signet_decisions signet_bot_turn signet_bot signet_world
+      signet_testing)
     target_compile_options(${library} PRIVATE -O1)
   endforeach()
   set(optimised_templates tests/support/optimised_templates.cpp)
@@ -77,7 +78,8 @@ if(SIGNET_QUICK_BUILD AND SIGNET_TEST_HOOKS)
 endif()
 
 add_executable(signet ${optimised_templates} tools/cli/main.cpp)
-target_link_libraries(signet PRIVATE signet_cli signet_world signet_actors signet_flags)
+# The optimised signet_world comes first, so that the linker keeps its copies of shared templates.
+target_link_libraries(signet PRIVATE signet_world signet_cli signet_actors signet_flags)
 include(InstallNode)
 include(InstallSdk)
 

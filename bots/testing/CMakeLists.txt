@@ -1,6 +1,5 @@
 # signet_testing: a world without a node, for tests of bots with any framework or none.
-add_library(signet_testing STATIC world.cpp node.cpp node_actors.cpp node_calls.cpp node_steps.cpp node_invocations.cpp node_operator.cpp
-  node_cancellations.cpp node_queries.cpp fake_file_store.cpp fate.cpp replay.cpp explore.cpp capture.cpp)
+add_library(signet_testing STATIC world.cpp engine.cpp environment.cpp replay.cpp capture.cpp)
 target_include_directories(signet_testing PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_testing PUBLIC signet_bot_witness PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
 add_library(Signet::testing ALIAS signet_testing)

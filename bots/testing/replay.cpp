@@ -1,5 +1,5 @@
 // Every turn once more, witnessed, in a world that looks otherwise: whoever asks anything but its context gives itself away.
-#include "node.hpp"
+#include "environment.hpp"
 #include "signet/difference.hpp"
 #include "signet/turn_json.hpp"
 #include "signet/witness.hpp"
@@ -20,13 +20,10 @@ std::string no_call(std::string_view name, const std::string&, const std::functi
   throw bots::error{"it calls " + std::string{name} + ", but did not in the first run"};
 }
 
-bots::turn_request with_all_answers(const turn_done& turn) {
-  auto out = turn.request;
-  out.outside = turn.result.outside;
-  if (turn.step_count > 0)
-    out.journal.assign(turn.steps->begin(), turn.steps->begin() + static_cast<std::ptrdiff_t>(turn.step_count));
-  return out;
-}
+struct turn_done {
+  const bots::program* program = nullptr;
+  const bots::turn_request& request;
+};
 
 /// What the turn brings about in a copy of this process, which is as it is now each time. Empty: the copy has ended otherwise.
 std::string run_in_copy(const turn_done& turn, std::uint64_t disguise) {
@@ -36,8 +33,7 @@ std::string run_in_copy(const turn_done& turn, std::uint64_t disguise) {
   const auto child = ::fork();
   if (child == 0) {
     try {
-      const auto request = with_all_answers(turn);
-      const auto line = to_line(witness_turn(*turn.program, request, disguise, no_call).result, request);
+      const auto line = to_line(witness_turn(*turn.program, turn.request, disguise, no_call).result, turn.request);
       for (std::size_t done = 0; done < line.size();) {
         const auto size = ::write(ends[1], line.data() + done, line.size() - done);
         if (size <= 0)
@@ -80,19 +76,6 @@ std::string find_hidden_cause(const turn_done& turn) {
   return "the program keeps state between turns, in a global, a static, or what a handler captures: use c.state()";
 }
 
-std::string cause_of(const bots::turn_cause& cause) {
-  if (const auto* message = std::get_if<bots::message_arrived>(&cause))
-    return message->type == "text" ? "the text \"" + std::string{as_text(message->body).substr(0, 60)} + "\""
-                                   : "a " + message->type;
-  if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
-    return "the timer " + timer->name;
-  if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
-    return "a " + mail->type + " from " + mail->actor;
-  if (std::holds_alternative<bots::message_sealed>(cause))
-    return "a seal";
-  return std::get<bots::presence_changed>(cause).online ? "coming online" : "going offline";
-}
-
 std::string explain(const turn_done& turn, const std::vector<bots::foreign_source>& asked) {
   if (asked.empty())
     return "\n  why: " + find_hidden_cause(turn);
@@ -104,20 +87,15 @@ std::string explain(const turn_done& turn, const std::vector<bots::foreign_sourc
 
 } // namespace
 
-void world::check_replay() {
-  node_->settle();
-  std::uint64_t disguise = 0;
-  for (const auto& turn : node_->journal()) {
-    const auto request = with_all_answers(turn);
-    auto rounds = usual_rounds;
-    for (std::uint32_t round = 0; round < rounds; ++round) {
-      const auto again = witness_turn(*turn.program, request, ++disguise, no_call);
-      if (const auto difference = find_difference(turn.result, again.result))
-        throw failure{node_->name_of(turn.request) + " (" + cause_of(turn.request.cause) +
-                      ") behaves differently when it is replayed: " + *difference + explain(turn, again.asked)};
-      if (!again.asked.empty())
-        rounds = suspicious_rounds;
-    }
+void check_turn(const bots::program& program, const bots::turn_request& request, const bots::turn_result& before, const std::string& subject,
+                std::uint64_t& disguise) {
+  auto rounds = usual_rounds;
+  for (std::uint32_t round = 0; round < rounds; ++round) {
+    const auto again = witness_turn(program, request, ++disguise, no_call);
+    if (const auto difference = find_difference(before, again.result))
+      throw failure{subject + *difference + explain({&program, request}, again.asked)};
+    if (!again.asked.empty())
+      rounds = suspicious_rounds;
   }
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // TESTING: bots without a node. A world holds bots, people who talk with them, and a clock that moves when the test says so;
-// nothing of it touches disk or network, and a simulated day costs a few milliseconds.
+// nothing of it touches the network, and a simulated day costs a few milliseconds.
 //
 //   #include <signet/testing.hpp>
 //   const signet::bots::program& shop_program();           // SIGNET_BOT(shop) { … } stands in another file
@@ -15,9 +15,9 @@
 //     w.check_replay();
 //   }
 //
-// Whatever does not hold throws failure, with a sentence: that is all a test framework has to know. The world keeps the rules
-// of a node: turns of a user run in order, a failed one is tried again after a while and at last set aside, messages leave
-// with the turn that sent them. Not thread-safe.
+// Whatever does not hold throws failure, with a sentence: that is all a test framework has to know. Handlers run in this process,
+// and the node's own engine schedules them, in a child process of the program signet: from SIGNET_BINARY, or else from PATH.
+// Use a world only on the thread that has created it.
 
 #include "signet/bot.hpp"
 
@@ -43,6 +43,7 @@ struct received {
   link message, thread, reply_to;  ///< zero: none
   std::string type, content_type;
   bytes body;
+  digest file{};  ///< that it carries; zero: none
   std::string_view text() const { return as_text(body); }
 };
 
@@ -56,7 +57,7 @@ struct dead_letter {
   std::string trace{};         ///< the message of the exception, if `error` only names its type
 };
 
-class node;
+class environment;
 
 /// Somebody in conversation with one bot. Lives as long as its world.
 class person {
@@ -72,6 +73,11 @@ public:
   }
   void sends(std::string_view type, std::string_view body, std::string_view content_type = {});
   void sends_file(std::string_view name, std::string_view content);
+  /// A request to an actor, as a gateway sends it. The response arrives as a message.
+  void requests(std::string_view kind, const bots::typed_key& key, std::string_view body, std::string_view type = "text",
+                const bots::text_map& headers = {});
+  /// Posts to a URL from c.callback(), and lets the bots finish. Throws failure if it has expired or was used.
+  void uses_callback(std::string_view url, std::string_view body);
   /// Told to bots that have on_online or on_offline, and with which the person has spoken before. Devices are counted.
   void connects();
   void disconnects();
@@ -100,15 +106,16 @@ public:
 
 private:
   friend class world;
-  person(node& at, std::string name, const permalink& id, const permalink& bot)
-    : node_{at}, name_{std::move(name)}, id_{id}, bot_{bot} {}
+  struct command;
+  person(environment& in, std::string name, const permalink& id, std::string bot)
+    : environment_{in}, name_{std::move(name)}, bot_{std::move(bot)}, id_{id} {}
   void sends(const bots::any_object& value, const bots::object_type& type);
   received next(const std::string& expected);
   bots::any_object got(const bots::object_type& type);
 
-  node& node_;
-  std::string name_;
-  permalink id_, bot_;
+  environment& environment_;
+  std::string name_, bot_;
+  permalink id_;
 };
 
 class world {
@@ -128,7 +135,7 @@ public:
   /// A Monday in 2024, nine in the morning, at first.
   time_point now() const;
   /// Lets the bots finish, then moves time on; timers fire on the way, in order, each in a turn. What a turn wants sealed is
-  /// sealed two seconds later; such a seal names the message, and proves nothing.
+  /// sealed two seconds later, with keys that are the same in every test.
   void advance(milliseconds by);
   /// Lets the bots finish: see person::got.
   void settle();
@@ -143,10 +150,15 @@ public:
   /// As `signet member erase` does, at once: bots do not finish first.
   void erases(const person& who);
 
-  // Actors. Both let the bots finish first. `kind` may be BOT/KIND; "user" with a person's id is that conversation.
+  // Actors. These let the bots finish first. `kind` may be BOT/KIND; "user" with a person's id is that conversation.
   template <class T>
   bots::object_of<T> state(std::string_view kind, const bots::typed_key& key) {
     return bots::object_of<T>{std::move(remembered(kind, key, {}, bots::type_of<T>()).front().second)};
+  }
+  /// Replaces the state: w.set_state<Day>("day", key, [](auto day) { day.setTickets(3); }).
+  template <class T, class Fill>
+  void set_state(std::string_view kind, const bots::typed_key& key, Fill fill) {
+    write_state(kind, key, [&](bots::context& c) { fill(c.state<T>()); });
   }
   template <class T>
   std::vector<std::pair<bots::typed_key, bots::object_of<T>>> rows(std::string_view kind, const bots::typed_key& key, std::string_view table) {
@@ -179,7 +191,7 @@ public:
   /// The keys of all calls that were made. The same one twice: a crash has come between the call and the log.
   std::vector<std::string> calls(std::string_view effect) const;
 
-  /// Lets the bots finish first. Of all bots, oldest first.
+  /// Lets the bots finish first. Bot by bot, oldest first.
   std::vector<dead_letter> dead_letters();
   /// Throw failure if there is no such letter.
   void retry(std::uint64_t letter, std::string_view bot = {});
@@ -191,7 +203,7 @@ public:
   void check_replay();
 
   /// Plays the scenario many times, each in a new world with the same bots and answers, where much goes wrong that may go wrong
-  /// in a cluster: people are served in another order, nodes die between any two steps, a turn runs on two nodes at once,
+  /// in a cluster: people are served in another order, nodes die between any two steps, turns and steps run twice,
   /// calls to the outside fail or lose their answer, parallel calls are answered in another order, and another request wins
   /// c.http_first. Whatever holds in spite of it, holds. A failure tells the least that it takes, and the seed. What the
   /// scenario captures it must set back itself.
@@ -200,10 +212,12 @@ public:
   void repeat(std::uint64_t seed, const std::function<void(world&)>& scenario);
 
 private:
-  explicit world(std::unique_ptr<node> of);
+  explicit world(std::unique_ptr<environment> of);
+  void explore_from(std::uint64_t seed, std::uint32_t runs, const std::function<void(world&)>& scenario);
+  void write_state(std::string_view kind, const bots::typed_key& key, const bots::handler& write);
   std::vector<std::pair<bots::typed_key, bots::any_object>> remembered(std::string_view kind, const bots::typed_key& key, std::string_view table,
                                                                        const bots::object_type& type);
-  std::unique_ptr<node> node_;
+  std::unique_ptr<environment> environment_;
   std::vector<std::unique_ptr<person>> people_;
 };
 

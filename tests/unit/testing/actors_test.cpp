@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(everybody_is_served_after_an_hour_of_outage) {
     w.user(std::to_string(i)).sends(i < 3 ? "fail bug" : "http https://service.invalid");
   BOOST_TEST(w.dead_letters().size() == 3U);
   BOOST_TEST(has(failure_of([&] { w.user("9").got("200 fine"); }),
-                 "\"200 fine\" of juggler, but received nothing; it waits for a service"));
+                 "; the service service is unavailable, and turns are waiting"));
   w.advance(61min);
   for (int i = 0; i < 100; ++i)
     w.user(std::to_string(i)).got(i < 3 ? "sorry" : "200 fine");

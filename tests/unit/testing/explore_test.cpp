@@ -34,6 +34,7 @@ SIGNET_BOT(charges_once) {
   });
 }
 SIGNET_BOT(sells_the_last_one) {
+  attempts(1);  // so that no call is made to fail
   on_text([](context& c) { c.reply(c.effect("take", [] { return shop_till.charge(); }) == "1" ? "yours" : "sold out"); });
 }
 SIGNET_BOT(sums_up) {
@@ -99,7 +100,7 @@ BOOST_AUTO_TEST_CASE(a_scenario_that_counts_on_the_order_of_people_is_found) {
   w.answers("take", [](const std::string& key) { return shop_till.known.insert(key).second ? shop_till.charge() : "1"; });
   const auto why = failure_of([&] { w.explore(500, alice_comes_first); });
   BOOST_TEST_INFO(why);
-  BOOST_TEST(has(why, "Faults that cause the failure:\n  - bob is served before alice\n  To reproduce it, call"));
+  BOOST_TEST(has(why, "Faults that cause the failure:\n  - turn 1 of bob runs before turn 1 of alice\n  To reproduce it, call"));
 }
 
 BOOST_AUTO_TEST_CASE(state_messages_and_timers_are_exact_whatever_happens) {

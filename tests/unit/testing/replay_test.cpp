@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(a_handler_that_reads_the_clock_is_found_and_told_what_to_us
   const auto why = replay_of(reads_the_clock_program());
   BOOST_TEST_INFO(why);
   BOOST_TEST(
-    why.starts_with("turn 1 of user 0 with reads_the_clock (the text \"hello\") behaves differently when it is replayed: "
+    why.starts_with("turn 1 of user 0 (the text \"hello\") behaves differently when it is replayed: "
                     "message 1: its body was \"it is "));
   BOOST_TEST(has(why, "why: it asks the system clock: use c.now()"));
   BOOST_TEST(has(replay_of(knows_day_and_night_program()), "it asks the system clock"));

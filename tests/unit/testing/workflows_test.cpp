@@ -71,6 +71,16 @@ SIGNET_BOT(guards_cases) {
   cases.on_dead_letter([](context& c) { c.send(c.user(), "the state"); });
 }
 
+SIGNET_BOT(awaits_decisions) {
+  auto& orders = actor_kind("order");
+  orders.open_to_clients("text");
+  orders.on_text([](context& c) -> dialogue {
+    c.reply(c.callback("text"));
+    const auto decision = co_await c.signal("text");
+    c.send(c.user(), std::string{decision} + std::to_string(c.state<things::Counter>().getCount()));
+  });
+}
+
 SIGNET_BOT(answers_queries) {
   on_text([](context& c) { c.state<saga::Order>().setStatus(std::string{c.text()}); });
   // The builder's getter copies the default of this field into the state.
@@ -166,7 +176,7 @@ BOOST_AUTO_TEST_CASE(a_refused_answer_keeps_the_timeout_of_its_question) {
   BOOST_TEST(alice.got_message().type == "Refusal");
   w.advance(1min);
   alice.got("late");
-  BOOST_TEST(has(failure_of([&] { w.cancel(alice); }), "alice has no suspended invocation"));
+  BOOST_TEST(has(failure_of([&] { w.cancel(alice); }), "cannot cancel in alice: no invocation is suspended"));
 }
 
 BOOST_AUTO_TEST_CASE(explore_varies_the_winner_of_calls_and_of_requests) {
@@ -181,6 +191,28 @@ BOOST_AUTO_TEST_CASE(explore_varies_the_winner_of_calls_and_of_requests) {
     co_return;
   };
   BOOST_TEST((explored_replies_of(requests) == both));
+}
+
+BOOST_AUTO_TEST_CASE(a_step_that_changes_a_variable_of_its_handler_is_reported) {
+  const script run = [](context& c) -> bots::dialogue {
+    std::string seen;
+    co_await c.run("add", [&](const std::string&) { return seen += "x"; });
+    c.reply(seen + ".");
+  };
+  BOOST_TEST(has(failure_of([&] { outcome_of(run); }), "a step of alice changed a variable of its handler"));
+}
+
+BOOST_AUTO_TEST_CASE(a_request_reaches_an_actor_whose_state_was_set_and_its_callback_works_once) {
+  world w{awaits_decisions_program()};
+  w.configures("callback_url", "/callbacks");
+  w.set_state<things::Counter>("order", 1, [](auto counter) { counter.setCount(7); });
+  auto& web = w.user("web");
+  web.requests("order", 1, "");
+  const auto url = web.got_text();
+  web.uses_callback(url, "yes");
+  web.got("yes7");
+  BOOST_TEST(has(failure_of([&] { web.uses_callback(url, "no"); }), "already been used"));
+  BOOST_TEST(has(failure_of([&] { web.requests("order", 1, "{}", "Other"); }), "closed to clients"));
 }
 
 BOOST_AUTO_TEST_CASE(a_person_queries_only_what_a_kind_opens_to_them) {

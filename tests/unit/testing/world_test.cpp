@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(a_failure_says_what_came_instead_and_why_nothing_came) {
   alice.got("7");
   alice.sends("poison");
   BOOST_TEST(failure_of([&] { alice.got("?"); }) ==
-             "alice expects the text \"?\" of adder, but received nothing; adder has failed 3 times: no number");
+             "alice expects the text \"?\" of adder, but received nothing; alice has failed: no number");
   BOOST_TEST(has(failure_of([&] { w.user("adder"); }), "choose another name"));
   BOOST_TEST(has(failure_of([&] { w.user("bob", "addder"); }), "no bot named addder"));
 }
@@ -274,7 +274,7 @@ BOOST_AUTO_TEST_CASE(bots_write_to_each_other) {
 BOOST_AUTO_TEST_CASE(what_never_ends_is_a_failure) {
   world w{restless_program()};
   w.user("alice").sends("go");
-  BOOST_TEST(failure_of([&] { w.settle(); }) == "endless loop: restless and alice keep running turns without time advancing");
+  BOOST_TEST(failure_of([&] { w.settle(); }) == "endless loop: alice keeps running turns without time advancing");
 }
 
 BOOST_AUTO_TEST_CASE(a_simulated_day_of_hundreds_of_turns_costs_milliseconds) {

@@ -14,7 +14,6 @@ void failing_work::note_result(const bots::turn_request& request, const bots::tu
         (name.empty() ? "a step" : "the step \"" + name + "\"") + " is failing: " + *result.error + "\n" + result.trace;
     return;
   }
-  counted_turns_.erase(request.user);
   auto& steps = steps_[request.user];
   if (const auto* mail = std::get_if<bots::actor_mail>(&request.cause);
       mail != nullptr && mail->actor.starts_with(bots::step_sender))
@@ -31,14 +30,15 @@ void failing_work::note_result(const bots::turn_request& request, const bots::tu
 
 void failing_work::note_report(const tell_of_bot& report) {
   if (report.event == "turn_failed")
-    counted_turns_.insert(id_of_actor(report.actor));
+    counted_turns_[id_of_actor(report.actor)] = report.attempt;
   else if (report.event == "outage")
     outage_ = report.sentence;
 }
 
 void failing_work::forget_finished(const storage::read_txn& txn) {
-  std::erase_if(counted_turns_,
-                [&](const permalink& user) { return storage::read_conversation(txn, bot_, user).attempts == 0; });
+  std::erase_if(counted_turns_, [&](const auto& each) {
+    return storage::read_conversation(txn, bot_, each.first).attempts != each.second;
+  });
   std::erase_if(steps_, [&](const auto& each) { return !storage::read_open_work(txn, bot_, each.first).suspended; });
 }
 

@@ -32,7 +32,7 @@ private:
   void forget_finished(const storage::read_txn& txn);
 
   permalink bot_;
-  std::set<permalink> counted_turns_;
+  std::map<permalink, std::uint32_t> counted_turns_; // the newest attempts that have failed other than by an outage
   std::map<permalink, std::map<std::uint32_t, step>> steps_; // of the current waits, until they have an outcome
   std::string outage_;
 };

@@ -48,7 +48,8 @@ void simulated_node::carry_out(hosted_bot& bot, const run_bot_turn& order) {
   auto request = bot.reads->request_for(order);
   const auto* message = std::get_if<bots::message_arrived>(&request.cause);
   const auto arrival = message != nullptr ? message->index : order.cause.mail.index;
-  add_run(bot, order.host, std::move(request), arrival);
+  const bool has_begun = last_turn_ == std::pair{order.user, order.number};
+  add_run(bot, order.host, std::move(request), has_begun ? log_index{} : arrival);
 }
 
 void simulated_node::carry_out(hosted_bot& bot, const run_bot_step& order) {
@@ -123,6 +124,7 @@ bool simulated_node::perform(job next, bool loses_outcome) {
   bot_event outcome;
   bool has_outcome = true; // as opposed to a run that only asks for something
   if (auto* run = std::get_if<program_run>(&next.what)) {
+    last_turn_ = {run->request.user, run->request.number};
     run->request.checkpoints = run->request.checkpoints && !loses_outcome;
     const auto& result = outcome.emplace<bot_turn_ended>(run_program(*run)).result;
     has_outcome = is_complete(result) || (!loses_outcome && result.outside.size() > run->request.outside.size());

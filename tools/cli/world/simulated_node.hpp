@@ -89,7 +89,7 @@ private:
   struct job {
     hosted_bot* bot = nullptr;
     std::variant<program_run, fetch_for_bot> what;
-    log_index arrival{}; ///< jobs run in this order. 0: a timer, or a request of a turn that has begun
+    log_index arrival{}; ///< jobs run in this order. 0: a timer, or the rest of a turn that has begun
     std::string subject() const;
   };
 
@@ -127,6 +127,7 @@ private:
   wall_ms now_{1'704'099'600'000}; // Monday, 1 January 2024, 09:00 UTC
   std::deque<hosted_bot> bots_;
   std::deque<job> jobs_;
+  std::pair<permalink, std::uint64_t> last_turn_; // the user and the number of the turn that has run last
   std::vector<letter_address> letters_;
   steady_ms seal_at_ = never;
   std::uint64_t term_ = 0, crashes_ = 0, turns_at_this_time_ = 0;
