@@ -1,4 +1,4 @@
-// Runs in milliseconds: no node, no network, no disk.
+// Needs the program signet on PATH, but no running node and no network.
 #include <signet/testing.hpp>
 
 #include <iostream>

@@ -1,4 +1,4 @@
-"""Needs no node and no network. Run it with: python3 -m unittest"""
+"""Needs the program signet on PATH, but no running node and no network. Run it with: python3 -m unittest"""
 import unittest
 
 from bot import DAY_MS, bot

@@ -1,7 +1,5 @@
 // The JSON protocol between a node and a program: docs/reference/bot-protocol/README.md.
 
-export const CONTRACT = 3
-export const DEADLINE_TIMER = 'signet:call'
 export const CALLBACK_TIMER = 'signet:callback with the SHA-256 '
 /** These names are longer than any other that a program may use. */
 export const isCallbackTimer = (name: string): boolean => name.slice(0, -32) === CALLBACK_TIMER

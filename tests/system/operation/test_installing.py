@@ -100,6 +100,7 @@ class FromSource(OutsideTheCheckout):
         project = shutil.copytree(SOURCE / "bots/template", self.work / "greeter") / "CMakeLists.txt"
         fetch = f"include(FetchContent)\nFetchContent_Declare(Signet GIT_REPOSITORY {self.git_url()} GIT_TAG main OVERRIDE_FIND_PACKAGE)\n"
         project.write_text(project.read_text().replace("find_package(", fetch + "find_package("))
+        self.env["SIGNET_BINARY"] = os.environ["SIGNET_BINARY"]
         self.bot_answers()
 
 

@@ -1,4 +1,4 @@
-// Needs no node and no network. Run it with: npm test
+// Needs the program signet on PATH, but no running node and no network. Run it with: npm test
 import { test } from 'node:test'
 import { World } from 'signet-bot/testing'
 import { DAY, bot } from './bot.js'
