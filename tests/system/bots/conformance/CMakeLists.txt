@@ -1,4 +1,4 @@
-# One suite for the node and both test environments.
+# One suite for the node and all test environments.
 signet_add_bot(conformer conformer.cpp conformer_workflow.cpp SCHEMAS conformer.capnp)
 target_link_libraries(conformer_objects PRIVATE nlohmann_json::nlohmann_json signet_flags)
 add_executable(world_driver world_driver.cpp)

@@ -1,9 +1,10 @@
 """The rules of docs/bots.md, in every test environment and on a node with every SDK.
 
-The test environments have no processes, network, secrets, signatures or operator commands. The other tests in tests/system/bots check
-the rules for those on a node: timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.
+The test environments run the node's engine, so they check every rule with every SDK. A node adds processes, sockets and the network, and
+all rules run there with the Python SDK. The other SDKs run only the rules on a node in which their own process takes part: those of
+ProcessRules in CI and `tools/test conformance`, and a sample in the default test run.
 
-The default test run checks all rules on a node with the Python SDK, and a sample with the others. CI and `tools/test conformance` check all.
+The other tests in tests/system/bots check timeouts, memory, the sandbox, granted hosts, hidden secrets, signed copies, pausing and ownership.
 """
 import unittest
 
@@ -32,15 +33,22 @@ from tests.system.bots.conformance.typescript_environments import TypeScriptNode
 from tests.system.bots.conformance.wait_rules import WaitRules
 
 
-class WorkflowRules(
-    WaitRules, CancelRules, DeliveryRules, QueryRules, AskRules, StepRules, SignalRules, FanOutRules, DeterminismRules
+class ProcessRules(
+    EffectRules,
+    CheckpointRules,
+    WaitRules,
+    CancelRules,
+    AskRules,
+    StepRules,
+    SignalRules,
+    FanOutRules,
+    DeterminismRules,
+    ReleaseRules,
 ):
-    pass
+    """On a node, a program records effects over a socket, caches every suspended handler, and continues after steps."""
 
 
-class Rules(
-    TurnRules, ActorRules, ReleaseRules, EffectRules, ErasureRules, MistakeRules, CheckpointRules, WorkflowRules
-):
+class Rules(TurnRules, ActorRules, ErasureRules, MistakeRules, DeliveryRules, QueryRules, ProcessRules):
     pass
 
 
@@ -83,7 +91,7 @@ class SampleOnNodeInCpp(Sample, WithCpp, unittest.TestCase):
     pass
 
 
-class OnNodeInCpp(Rules, CppRules, WithCpp, unittest.TestCase):
+class OnNodeInCpp(ProcessRules, CppRules, WithCpp, unittest.TestCase):
     pass
 
 
@@ -103,7 +111,7 @@ class SampleOnNodeInTypeScript(Sample, WithTypeScript, unittest.TestCase):
     pass
 
 
-class OnNodeInTypeScript(Rules, VerificationRules, WithTypeScript, unittest.TestCase):
+class OnNodeInTypeScript(ProcessRules, VerificationRules, WithTypeScript, unittest.TestCase):
     pass
 
 
