@@ -3,6 +3,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
+#include "messages/util/hooks.hpp"
 
 namespace signet {
 namespace {
@@ -92,14 +93,16 @@ void step_runner::review(const permalink& user) {
 
 /// Another runner may have recorded the step meanwhile, and kept its wait for the next one.
 bool step_runner::is_awaited(const attempt& what, const loaded_conversation& where) const {
-  return awaits_step(where, what.step) && (what.stored.company != step_company::nothing || what.length == 0 ||
-                                           what.length == where.party.work.suspended->steps);
+  return awaits_step(where, what.step) &&
+         (what.stored.company != step_company::nothing || what.length == 0 ||
+          what.length == where.party.work.suspended->steps || SIGNET_BUG("LATE_OUTCOME"));
 }
 
 void step_runner::review_attempts(const permalink& user, loaded_conversation& where) {
   for (auto next = attempts_.lower_bound({user, {}}); next != attempts_.end() && next->first.first == user;) {
     const auto at = next++;
-    if (at->second.state == attempt::phase::continuing && !is_awaited(at->second, where)) {
+    // A deadline or a cancellation must not overtake a step that has finished.
+    if (at->second.state == attempt::phase::continuing && (where.state.is_queued() || !is_awaited(at->second, where))) {
       interrupt(at);
       at->second.state = attempt::phase::ended;
     }
@@ -315,7 +318,7 @@ bot_turn step_runner::begin_turn(const attempt_key& key, wall_ms due, loaded_con
 /// Whether another runner has recorded an attempt of this step meanwhile.
 bool step_runner::is_outdated(const attempt_key& key, const attempt& ended) const {
   return !read_attempt(key, ended.due) ||
-         (ended.stored.company == step_company::nothing &&
+         (ended.stored.company == step_company::nothing && !SIGNET_BUG("LATE_OUTCOME") &&
           has_journal_entry(ended.step.invocation, ended.length, queue_.rows_of(key.first)));
 }
 

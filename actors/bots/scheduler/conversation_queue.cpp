@@ -259,6 +259,8 @@ void conversation_queue::enqueue(const permalink& user, loaded_conversation& wha
   if (!what.may_run(context_) || defer_timeout(user, what))
     return;
   what.state.enqueue();
+  if (what.party.awaited) // step_runner may hold an outcome, which has to come first
+    steps_.mark_changed(user);
   if (!what.is_isolated())
     return ready_.push(user, kind_of(what.party.actor));
   // A conversation that has not failed itself goes before those that have.

@@ -25,6 +25,8 @@ bots::dialogue run_words(bots::context& c) {
         c.send(permalink{{7}}, "nobody has this identity");
       else if (word == "timed")
         results += co_await c.timeout(c.run(word, work), 1h);
+      else if (word == "urgent")
+        results += co_await c.timeout(c.run(word, work), 30ms);
       else
         results += co_await c.run(word, work);
     }
@@ -224,6 +226,58 @@ BOOST_AUTO_TEST_CASE(a_cancellation_is_not_overtaken_by_the_next_step) {
   BOOST_TEST(ran_steps == "a");
   BOOST_TEST(texts(0) == lines{"aThe invocation was cancelled."});
   BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_cancellation_does_not_overtake_a_step_whose_turn_is_slow) {
+  says(0, "a b");
+  run_step();
+  deliver_one();
+  held.clear();
+  order(command::cancel, 0, people[0].id());
+  run_steps();
+  BOOST_TEST(ran_steps == "a");
+  BOOST_TEST(texts(0) == lines{"aThe invocation was cancelled."});
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_deadline_does_not_overtake_a_step_whose_turn_is_slow) {
+  says(0, "urgent");
+  run_step();
+  deliver_one();
+  held.clear();
+  advance(100);
+  BOOST_TEST(texts(0) == lines{"urgent"});
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_move_discards_the_turn_and_the_next_step_runs_on_the_other_release) {
+  says(0, "a b c");
+  run_step();
+  deliver_all();
+  run_step();
+  manifest.version = "2";
+  const auto release = deploy();
+  order(command::move, value(release));
+  deliver_all();
+  run_step();
+  BOOST_TEST(value(hosts.at(held.front().host).release) == value(release));
+  deliver_all();
+  run_steps();
+  BOOST_TEST(ran_steps == "abc");
+  BOOST_TEST(texts(0) == lines{"abc"});
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_turn_whose_answer_is_lost_counts_once) {
+  says(0, "a b c");
+  while (run_step()) {
+    deliver_all();
+    BOOST_REQUIRE(write_one(true));
+    advance(200);
+  }
+  BOOST_TEST(ran_steps == "abc");
+  BOOST_TEST(texts(0) == lines{"abc"});
+  BOOST_TEST(row().turns == 4U);
 }
 
 BOOST_AUTO_TEST_CASE(a_refused_message_fails_the_turn_and_keeps_the_step) {
