@@ -129,19 +129,6 @@ bool names_callee(std::string_view payload) {
   return kind_end != std::string_view::npos && kind_end > bot_end + 1 && payload[kind_end] == '/';
 }
 
-std::vector<actor_address> read_callees(std::string_view payload, const std::string& own_bot) {
-  std::vector<actor_address> out;
-  while (!payload.empty()) {
-    const auto line = payload.substr(0, payload.find('\n'));
-    payload.remove_prefix(std::min(payload.size(), line.size() + 1));
-    if (line.starts_with(wait_detail_mark))
-      continue;
-    const auto end = line.find('/');
-    out.push_back({end == 0 ? own_bot : std::string{line.substr(0, end)}, std::string{line.substr(end + 1)}});
-  }
-  return out;
-}
-
 std::optional<std::string>
 find_cycle(const actor_address& self, const actor_mail& call, const turn_result& result,
            const std::function<std::vector<actor_address>(const actor_address&)>& waits_for) {

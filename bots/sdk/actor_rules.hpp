@@ -1,5 +1,5 @@
 #pragma once
-// Validation rules that the node and the test environment share.
+// Validation rules for actors, mail and requests.
 
 #include "signet/turn.hpp"
 
@@ -31,8 +31,6 @@ struct actor_address {
 };
 /// Whether a payload has the form that call_timer has with a call.
 bool names_callee(std::string_view payload);
-/// Of a payload that has such a name on each line.
-std::vector<actor_address> read_callees(std::string_view payload, const std::string& own_bot);
 /// The sentence that lists the cycle, if this call of `result` would deadlock. `waits_for`: whose answers have yet to
 /// be sent.
 std::optional<std::string> find_cycle(const actor_address& self, const actor_mail& call, const turn_result& result,

@@ -1,5 +1,5 @@
 #pragma once
-// Which types and queries of a kind a client may use. The node and the test environment share these rules.
+// Which types and queries of a kind a client may use.
 
 #include "signet/turn.hpp"
 

@@ -130,18 +130,6 @@ std::optional<std::string> validate_journal_update(const turn_cause& cause, bool
   return validate_suspension(resumes, result);
 }
 
-suspension suspension_of(const turn_result& result, std::size_t wait) {
-  const auto& update = *result.journal;
-  const auto call = std::ranges::find(result.mail, mail_kind::call, &actor_mail::kind);
-  if (!update.blocks && call != result.mail.end())
-    return {true, call->deadline, call->bot + "/" + call->actor};
-  suspension out{update.blocks, update.deadline, describe_wait(update, wait)};
-  for (const auto& callee : update.callees) // a cycle through those that do not fit lasts until a deadline
-    if (out.callees.size() + 1 + callee.size() <= timer_payload_bytes_max)
-      out.callees.append(out.callees.empty() ? "" : "\n").append(callee);
-  return out;
-}
-
 actor_mail cancellation() {
   return {.kind = mail_kind::refusal, .type = "text", .body = to_bytes(as_bytes(cancelled_sentence)), .cancels = true};
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The rules of invocations and journals that the node and the C++ test environment share.
+// The rules of invocations and journals.
 
 #include "signet/turn.hpp"
 
@@ -73,14 +73,6 @@ void waive_deadline(turn_request& request, bool has_started);
 /// Why this result cannot end a turn with this request; nothing: it can.
 std::optional<std::string> validate_journal_update(const turn_cause& cause, bool resumes, bool is_retry,
                                                    const turn_result& result);
-/// How a handler that suspends waits.
-struct suspension {
-  bool blocks = false;   ///< its actor handles nothing else
-  wall_ms deadline{};    ///< 0: none
-  std::string callees{}; ///< the payload of the timer for the deadline: see read_callees
-};
-/// `result` suspends. `wait`: see describe_wait.
-suspension suspension_of(const turn_result& result, std::size_t wait);
 /// What an invocation is resumed with when it is cancelled.
 actor_mail cancellation();
 /// What the caller receives in place of an answer.

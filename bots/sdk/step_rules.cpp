@@ -4,14 +4,12 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 #include <set>
 
 namespace signet::bots {
 namespace {
 
 constexpr std::uint64_t usual_step_retry_ms = 43'200'000;
-constexpr std::string_view wait_line = "?wait ";
 /// Leaves room in the payload for at least one callee.
 constexpr std::size_t wait_details_bytes_max = timer_payload_bytes_max - 512;
 
@@ -22,12 +20,15 @@ bool has_attempts_left(const step_progress& step, wall_ms now) {
   return (wanted.attempts == 0 || step.failures < wanted.attempts) && (retry_ms == 0 || passed_ms < retry_ms);
 }
 
-/// The position of the line that begins with `start`.
-std::size_t find_line(std::string_view lines, std::string_view start) {
-  auto at = lines.find(start);
-  while (at != 0 && at != std::string_view::npos && lines[at - 1] != '\n')
-    at = lines.find(start, at + 1);
-  return at;
+/// Of the lines that the node stores for the signals of a wait: see actors/bots/records/blocking_wait.cpp.
+std::size_t size_of_wait_details(const journal_update& update) {
+  constexpr std::size_t line_overhead = 7;
+  auto out = line_overhead;
+  for (const auto& type : update.signals)
+    out += line_overhead + type.size();
+  for (const auto& bot : update.senders)
+    out += update.signals.empty() ? 0 : line_overhead + bot.size();
+  return out;
 }
 
 bool is_name_on_one_line(const std::string& name) {
@@ -81,40 +82,9 @@ std::optional<std::string> check_steps_and_signals(const journal_update& update)
   if (!std::ranges::all_of(update.signals, is_name_on_one_line) ||
       !std::ranges::all_of(update.senders, is_name_on_one_line))
     return "the type of a signal must be one line of 1 to " + std::to_string(message_type_bytes_max) + " bytes";
-  if (describe_wait(update, 0).size() > wait_details_bytes_max)
+  if (size_of_wait_details(update) > wait_details_bytes_max)
     return "a wait has too many different types of signals; use one type, and put the difference into the content";
   return std::nullopt;
-}
-
-std::string describe_wait(const journal_update& update, std::size_t wait) {
-  if (!update.resumable || !update.blocks)
-    return {};
-  std::string out;
-  for (const auto& type : update.signals)
-    out += std::string{signal_type_line} + type + "\n";
-  if (!update.signals.empty())
-    for (const auto& bot : update.senders)
-      out += "?from " + bot + "\n";
-  return out.append(wait_line) + std::to_string(wait);
-}
-
-std::size_t wait_in(std::string_view payload) {
-  std::size_t out = 0;
-  if (payload.starts_with(wait_detail_mark))
-    if (const auto at = find_line(payload, wait_line); at != std::string_view::npos)
-      std::from_chars(payload.data() + at + wait_line.size(), payload.data() + payload.size(), out);
-  return out;
-}
-
-std::string_view signals_in(std::string_view payload) {
-  return payload.substr(0, payload.starts_with(wait_detail_mark) ? find_line(payload, wait_line) : 0);
-}
-
-bool is_signal(const actor_mail& mail, std::string_view signals, wall_ms now) {
-  const auto has = [&](const std::string& line) { return find_line(signals, line + "\n") != std::string_view::npos; };
-  const bool is_open = mail.kind == mail_kind::tell || (mail.kind == mail_kind::call && now < mail.deadline);
-  return is_open && !mail.cancels && is_name_on_one_line(mail.type) && has(std::string{signal_type_line} + mail.type) &&
-         (mail.bot.empty() || has("?from " + mail.bot));
 }
 
 actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn) {

@@ -1,6 +1,5 @@
 #pragma once
-// The rules of steps (c.run) and signals that the node and the C++ test environment share. Both resume a handler in the
-// form of an answer.
+// The rules of steps (c.run) and signals. Both resume a handler in the form of an answer.
 
 #include "signet/turn.hpp"
 
@@ -30,18 +29,6 @@ turn_request continuation_of(turn_request then, const turn_result& of_step);
 /// Why the steps or signals of a suspension are invalid; nothing: they are valid.
 std::optional<std::string> check_steps_and_signals(const journal_update& update);
 
-// The payload of a wait's deadline begins with a line for each type and sender of its signals, and one that identifies
-// the wait. These lines start with this character, and the callees follow.
-inline constexpr char wait_detail_mark = '?';
-inline constexpr std::string_view signal_type_line = "?type ";
-/// `wait`: the length of the journal when the wait began.
-std::string describe_wait(const journal_update& update, std::size_t wait);
-/// 0: the handler is not resumable.
-std::size_t wait_in(std::string_view payload);
-/// The lines for signals. Empty: it awaits none.
-std::string_view signals_in(std::string_view payload);
-/// Whether this tell or call is one of `signals`. A call whose deadline has passed is not.
-bool is_signal(const actor_mail& mail, std::string_view signals, wall_ms now);
 /// As the handler receives it. `wait_turn`: the number of the turn that began the wait.
 actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn);
 /// The empty answer to a call that was taken as a signal.

@@ -1,11 +1,11 @@
-"""When a recurring timer is due. tests/vectors/schedules.json holds the cases on which this and the node agree."""
+"""Which schedules a node accepts. tests/vectors/schedules.json holds the cases on which this and the node agree."""
 from __future__ import annotations
 
 import datetime
 import pathlib
 import re
 import zoneinfo
-from typing import Iterator, NamedTuple
+from typing import NamedTuple
 
 from .protocol import Json
 
@@ -63,54 +63,17 @@ FIELDS = (
 )
 
 
-class CronRule:
-    def __init__(self, text: str, zone: datetime.tzinfo) -> None:
-        words = SHORTHANDS.get(text.strip().lower(), text.lower()).split()
-        if len(words) != len(FIELDS):
-            raise ValueError(f"write five fields, or one of {', '.join(SHORTHANDS)}")
-        self._minutes, self._hours, self._days, self._months, weekdays = map(Field.parse, FIELDS, words)
-        self._weekdays, self._zone = {each % 7 for each in weekdays}, zone
-        self._follows_clock = words[1].startswith("*")
-        self._either_day = not words[2].startswith("*") and not words[4].startswith("*")
-
-    def first_run_after(self, second: int) -> int:
-        # Around a change of the offset, the order of local times is not the order of instants. So the search is
-        # widened at both ends by the size of such a change.
-        found: list[int] = []
-        for local in self._matches(self._local(second) - self._change_near(second)):
-            if found and local > self._local(min(found)) + self._change_near(min(found)):
-                break
-            found += [each for each in self._instants(local) if each > second]
-        if not found:
-            raise ValueError("it never matches")
-        return min(found)
-
-    def _matches(self, start: datetime.datetime) -> Iterator[datetime.datetime]:
-        """The matching local times from `start` on."""
-        for day in (start.date() + count * DAY for count in range(SEARCH_DAYS)):
-            matches = (day.day in self._days, day.isoweekday() % 7 in self._weekdays)
-            if day.month in self._months and (any if self._either_day else all)(matches):
-                times = (datetime.time(hour, minute) for hour in self._hours for minute in self._minutes)
-                yield from (local for time in times if (local := datetime.datetime.combine(day, time)) >= start)
-
-    def _instants(self, local: datetime.datetime) -> list[int]:
-        """When the rule runs for a matching local time."""
-        readings = sorted({int(local.replace(tzinfo=self._zone, fold=fold).timestamp()) for fold in (0, 1)})
-        shown = [each for each in readings if self._local(each) == local]
-        if self._follows_clock or shown:
-            return shown if self._follows_clock else shown[:1]
-        before, after = readings  # the clock skips this time, and the change lies between the two readings
-        while after - before > 1:
-            middle = (before + after) // 2
-            before, after = (middle, after) if self._local(middle) < local else (before, middle)
-        return [after]
-
-    def _local(self, second: int) -> datetime.datetime:
-        return datetime.datetime.fromtimestamp(second, self._zone).replace(tzinfo=None, fold=0)
-
-    def _change_near(self, second: int) -> datetime.timedelta:
-        """By how much the offset of the zone changes between the day before and the day after."""
-        return abs(self._local(second + 86_400) - self._local(second - 86_400) - 2 * DAY)
+def _check_rule(text: str, today: datetime.date) -> None:
+    words = SHORTHANDS.get(text.strip().lower(), text.lower()).split()
+    if len(words) != len(FIELDS):
+        raise ValueError(f"write five fields, or one of {', '.join(SHORTHANDS)}")
+    _, _, days, months, weekdays = map(Field.parse, FIELDS, words)
+    combine = all if words[2].startswith("*") or words[4].startswith("*") else any
+    for day in (today + count * DAY for count in range(SEARCH_DAYS)):
+        is_weekday = any(each % 7 == day.isoweekday() % 7 for each in weekdays)
+        if day.month in months and combine((day.day in days, is_weekday)):
+            return
+    raise ValueError("it never matches")
 
 
 def _resolve_link(name: str) -> str:
@@ -124,32 +87,28 @@ def _resolve_link(name: str) -> str:
     return name
 
 
-def _load_zone(name: str) -> datetime.tzinfo:
+def _check_zone(name: str) -> None:
     if name in ("", "UTC"):
-        return datetime.timezone.utc
+        return
     if len(name) > 64 or not re.fullmatch(r"[A-Z][\w+-]*(/[A-Z][\w+-]*)*", name, re.ASCII):
         raise ValueError('invalid time zone name; use a capitalised IANA name without spaces, such as "Europe/Berlin"')
     try:
-        return zoneinfo.ZoneInfo(_resolve_link(name))
+        zoneinfo.ZoneInfo(_resolve_link(name))
     except (zoneinfo.ZoneInfoNotFoundError, OSError, ValueError):
         advice = 'use an IANA name such as "Europe/Berlin", and check that tzdata is installed'
         raise ValueError(f'unknown time zone "{name}"; {advice}') from None
 
 
-def next_run(schedule: Json, previous_ms: int, now_ms: int) -> int:
-    """The first run after `now_ms`. `previous_ms` is when the run before was due, or `now_ms` for a new timer.
-
-    Raises ValueError if the schedule is invalid.
-    """
-    after_ms = max(previous_ms, now_ms)
+def check_schedule(schedule: Json, now_ms: int) -> None:
+    """Raises ValueError if the schedule is invalid."""
     if "cron" not in schedule:
-        if not INTERVAL_MIN_MS <= (interval := schedule["every_ms"]) <= INTERVAL_MAX_MS:
+        if not INTERVAL_MIN_MS <= schedule["every_ms"] <= INTERVAL_MAX_MS:
             raise ValueError("a recurring timer needs a cron rule, or an interval from 1 second to 100 years")
-        return after_ms + interval - (after_ms - previous_ms) % interval
+        return
     if not re.fullmatch("[\t -~]{0,256}", schedule["cron"]):  # other errors quote the rule
         raise ValueError("invalid cron rule: use at most 256 printable ASCII characters")
-    zone = _load_zone(schedule.get("zone", ""))
+    _check_zone(schedule.get("zone", ""))
     try:
-        return 1000 * CronRule(schedule["cron"], zone).first_run_after(after_ms // 1000)
+        _check_rule(schedule["cron"], datetime.date(1970, 1, 1) + now_ms // 86_400_000 * DAY)
     except ValueError as why:
         raise ValueError(f'invalid cron rule "{schedule["cron"]}": {why}') from None

@@ -15,13 +15,13 @@ def remind(execution: Execution, name: str, after_ms: int, text: str | bytes) ->
 
 
 def set_schedule(execution: Execution, name: str, schedule: Json, text: str | bytes) -> None:
-    from .schedules import next_run  # most bots do not need to pay for this import
+    from .schedules import check_schedule  # most bots do not need to pay for this import
 
     events, now_ms = execution.declared.events, execution.turn.request["now_ms"]
     if f"timer:{name}" not in events and "timer:" not in events:
         raise Error(f'there is no handler for this timer; declare one with on("timer:{name}")')
     try:
-        next_run(schedule, now_ms, now_ms)
+        check_schedule(schedule, now_ms)
     except ValueError as why:
         raise Error(str(why)) from None
     execution.turn.outputs.change_timer({"name": name, **schedule, **write_bytes(text, "text")})

@@ -53,7 +53,7 @@ def import_again(magic_number):
     for name in [name for name in sys.modules if name.startswith("signet_bot")]:
         del sys.modules[name]
     importlib.util.MAGIC_NUMBER = importlib._bootstrap_external.MAGIC_NUMBER = magic_number
-    importlib.import_module("signet_bot.schedules").next_run
+    importlib.import_module("signet_bot.schedules").check_schedule
     return sorted(os.path.basename(path) for path in compiled if "signet_bot/" in path)
 
 compiled, own = [], importlib.util.MAGIC_NUMBER

@@ -13,7 +13,7 @@ import zoneinfo
 import saga
 import signet_bot
 from tests.system.bots.bot_process import request
-from signet_bot.schedules import next_run
+from signet_bot.schedules import check_schedule
 from signet_testing import World
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
@@ -277,16 +277,12 @@ class Saga(unittest.TestCase):
 class Schedules(unittest.TestCase):
     vectors = json.loads((SOURCE / "tests/vectors/schedules.json").read_text())
 
-    def test_the_runs_are_those_of_the_vectors(self):
-        def time_ms(text):
-            return round(datetime.datetime.fromisoformat(text).timestamp() * 1000)
-
+    def test_valid_schedules_are_accepted(self):
         for case in self.vectors["schedules"]:
             with self.subTest(case["name"]):
-                previous, now = time_ms(case.get("previous", case["now"])), time_ms(case["now"])
-                for expected in case["runs"]:
-                    previous = now = next_run(case, previous, now)
-                    self.assertEqual(now, time_ms(expected))
+                self.assertIsNone(
+                    check_schedule(case, round(datetime.datetime.fromisoformat(case["now"]).timestamp() * 1000))
+                )
 
     def test_a_zone_without_a_file_is_found_through_its_link(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -294,14 +290,14 @@ class Schedules(unittest.TestCase):
         (directory / "tzdata.zi").write_text("L Missing Former_Name\nL Current Former\n")
         self.addCleanup(zoneinfo.reset_tzpath)
         zoneinfo.reset_tzpath([directory])
-        self.assertEqual(next_run({"cron": "30 6 * * *", "zone": "Former"}, 0, 0), 3_600_000)
+        check_schedule({"cron": "30 6 * * *", "zone": "Former"}, 0)
         for zone in "Former_Name", "Form":
-            self.assertRaisesRegex(ValueError, f'zone "{zone}"', next_run, {"cron": "@daily", "zone": zone}, 0, 0)
+            self.assertRaisesRegex(ValueError, f'zone "{zone}"', check_schedule, {"cron": "@daily", "zone": zone}, 0)
 
     def test_invalid_schedules_are_refused(self):
         for case in self.vectors["invalid"]:
             with self.subTest(case):
-                self.assertRaises(ValueError, next_run, case, 0, 0)
+                self.assertRaises(ValueError, check_schedule, case, 0)
 
 
 if __name__ == "__main__":
