@@ -13,7 +13,7 @@ file(GLOB scheduling CONFIGURE_DEPENDS bots/records/*.cpp bots/scheduler/*.cpp b
 list(APPEND decisions ${scheduling})
 list(REMOVE_ITEM sources ${decisions})
 add_library(signet_decisions OBJECT ${decisions})
-target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_bot_turn PRIVATE nlohmann_json::nlohmann_json signet_flags)
+target_link_libraries(signet_decisions PUBLIC signet_storage signet_mqtt signet_bot_turn signet_schedules PRIVATE nlohmann_json::nlohmann_json signet_flags)
 # The start of a node, its admin API and its background jobs.
 set(upkeep_directories admin clock healing retention sealing supervision)
 list(TRANSFORM upkeep_directories APPEND /*.cpp OUTPUT_VARIABLE patterns)
@@ -27,7 +27,7 @@ signet_optimise_for_size(signet_upkeep)
 add_library(signet_actors STATIC ${sources} $<TARGET_OBJECTS:signet_decisions> $<TARGET_OBJECTS:signet_upkeep>)
 foreach(target IN ITEMS signet_upkeep signet_actors)
   target_include_directories(${target} PRIVATE "${PROJECT_BINARY_DIR}")
-  target_link_libraries(${target} PUBLIC signet_setup signet_mqtt signet_bot_turn signet_bot_echo CAF::core OpenSSL::SSL Boost::system
+  target_link_libraries(${target} PUBLIC signet_setup signet_mqtt signet_bot_turn signet_schedules signet_bot_echo CAF::core OpenSSL::SSL Boost::system
     spdlog::spdlog nlohmann_json::nlohmann_json PRIVATE PrometheusCore::core Seccomp::Seccomp CURL::libcurl signet_flags)
 endforeach()
 

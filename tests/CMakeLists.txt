@@ -66,7 +66,7 @@ signet_compile_schemas(sdk_test_schemas ${CMAKE_CURRENT_SOURCE_DIR}/unit/sdk/thi
 set_source_files_properties(${sdk_test_schemas} PROPERTIES COMPILE_OPTIONS -w)
 add_library(signet_test_things STATIC ${sdk_test_schemas})
 target_link_libraries(signet_test_things PUBLIC signet_bot)
-signet_unit_tests(sdk signet_test_things signet_bot_witness signet_bot_echo)
+signet_unit_tests(sdk signet_test_things signet_schedules signet_bot_witness signet_bot_echo)
 signet_unit_tests(testing signet_test_things signet_testing signet_bot_echo juggler_objects bot_clinic_objects bot_room_objects bot_saga_objects)
 set_tests_properties(unit_testing PROPERTIES ENVIRONMENT "SIGNET_BINARY=$<TARGET_FILE:signet>")
 add_dependencies(unit_testing signet)

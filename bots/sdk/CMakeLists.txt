@@ -7,10 +7,18 @@ target_compile_features(signet_bytes PUBLIC cxx_std_20)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp
-  client_rules.cpp journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp step_rules.cpp schedule.cpp cron_rule.cpp time_zone.cpp)
+  client_rules.cpp journal_json.cpp checkpoint_lines.cpp invocation_rules.cpp step_rules.cpp schedule_rules.cpp cron_rule.cpp)
 target_include_directories(signet_bot_turn PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>)
 target_link_libraries(signet_bot_turn PUBLIC signet_bytes
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)
+
+# signet_schedules: the times of recurring timers. Only the node links it, so bots do not need CCTZ.
+if(PROJECT_IS_TOP_LEVEL)
+  find_package(Cctz REQUIRED)
+  add_library(signet_schedules STATIC schedule.cpp time_zone.cpp)
+  target_link_libraries(signet_schedules PUBLIC signet_bot_turn Cctz::Cctz PRIVATE signet_flags)
+  signet_compile_by_room(signet_schedules)
+endif()
 
 # signet_bot: what a bot is written against.
 signet_compile_schemas(schemas ${CMAKE_CURRENT_SOURCE_DIR}/signet/dialogue.capnp ${CMAKE_CURRENT_SOURCE_DIR}/kept.capnp)

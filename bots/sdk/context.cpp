@@ -1,6 +1,6 @@
 #include "context_parts.hpp"
 #include "json_fields.hpp"
-#include "schedule.hpp"
+#include "schedule_rules.hpp"
 #include "signet/witness.hpp"
 #include "turn_limits.hpp"
 
@@ -29,8 +29,7 @@ void need_timer_handler(const context::parts& turn, std::string_view name) {
 void repeat(context::parts& turn, std::string_view name, recurrence rule, std::string_view payload) {
   need_timer_handler(turn, name);
   try {
-    const unwitnessed allowed;  // a loaded zone outlives the turn
-    next_run(rule, turn.request.now, turn.request.now);
+    check_schedule(rule, turn.request.now);
   } catch (const std::invalid_argument& why) {
     throw error{why.what()};
   }

@@ -1,23 +1,15 @@
 #include "schedule.hpp"
 
-#include "cron_rule.hpp"
 #include "time_zone.hpp"
 
 #include <algorithm>
-#include <stdexcept>
 
 namespace signet::bots {
 namespace {
 
-constexpr std::int64_t year_seconds = std::int64_t{366} * 24 * 3600;
-constexpr std::uint64_t interval_min_ms = 1000, interval_max_ms = 100 * year_seconds * 1000;
-constexpr std::uint64_t year_10000_ms = 253'402'300'800'000;
-/// The rarest rule, 29 February on one day of the week, has gaps of up to 40 years.
-constexpr std::int64_t search_seconds = 41 * year_seconds;
-
 /// The first time after `after` at which the local clock shows a matching time.
 std::optional<std::int64_t> next_by_clock(const cron_rule& rule, const time_zone& zone, std::int64_t after) {
-  const auto limit = after + search_seconds;
+  const auto limit = after + cron_search_seconds;
   for (auto time = after + 1; time < limit;) {
     const auto [offset, end] = zone.period_at(time);
     if (const auto match = rule.first_match(time + offset, std::min(end, limit) + offset))
@@ -39,7 +31,7 @@ std::int64_t latest_local_time(const time_zone& zone, std::int64_t now) {
 /// Each matching local time runs once, when the clock first reaches or passes it.
 std::optional<std::int64_t> next_once_each(const cron_rule& rule, const time_zone& zone, std::int64_t after) {
   const auto latest = latest_local_time(zone, after);
-  const auto match = rule.first_match(latest + 1, latest + search_seconds);
+  const auto match = rule.first_match(latest + 1, latest + cron_search_seconds);
   if (!match)
     return std::nullopt;
   for (auto time = std::max(after + 1, *match - time_zone::offset_max);;) {
@@ -55,21 +47,14 @@ std::optional<std::int64_t> next_once_each(const cron_rule& rule, const time_zon
 wall_ms next_run(const recurrence& rule, wall_ms previous, wall_ms now) {
   // A run never repeats, even if the time of its turn is before the time at which it was due.
   const auto after = value(std::max(previous, now));
-  if (after >= year_10000_ms)
-    throw std::invalid_argument{"a recurring timer cannot start after the year 9999"};
-  if (rule.cron.empty()) {
-    if (rule.every_ms < interval_min_ms || rule.every_ms > interval_max_ms)
-      throw std::invalid_argument{"a recurring timer needs a cron rule, or an interval from 1 second to 100 years"};
+  const auto cron = parse_schedule(rule, wall_ms{after});
+  if (!cron)
     return wall_ms{after + rule.every_ms - (after - value(previous)) % rule.every_ms};
-  }
-  if (rule.every_ms != 0)
-    throw std::invalid_argument{"a recurring timer has either an interval or a cron rule, not both"};
-  const auto cron = cron_rule::parse(rule.cron);
   const auto zone = time_zone::load(rule.zone);
   const auto second = static_cast<std::int64_t>(after / 1000);
-  const auto next = cron.follows_clock ? next_by_clock(cron, *zone, second) : next_once_each(cron, *zone, second);
+  const auto next = cron->follows_clock ? next_by_clock(*cron, zone, second) : next_once_each(*cron, zone, second);
   if (!next)
-    throw std::invalid_argument{"invalid cron rule \"" + rule.cron + "\": it never matches"};
+    refuse_unmatched_rule(rule);
   return wall_ms{static_cast<std::uint64_t>(*next) * 1000};
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// When a recurring timer is due. The node and the C++ test environment share these rules: docs/bots/schedules.md.
+// When a recurring timer is due. Only the node links this: docs/bots/schedules.md.
 
 #include "signet/turn.hpp"
 

@@ -108,19 +108,6 @@ struct random_rule {
   }
 };
 
-/// A TZif file with one type, no listed transitions and this footer.
-bytes zone_file(const std::string& footer) {
-  bytes file;
-  for (int block = 0; block < 2; ++block) {
-    append(file, as_bytes("TZif2"));
-    file.resize(file.size() + 15 + 16);
-    append_u32(file, 1);
-    file.resize(file.size() + 4 + 6);
-  }
-  append(file, as_bytes("\n" + footer + "\n"));
-  return file;
-}
-
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(schedules)
@@ -154,7 +141,7 @@ BOOST_AUTO_TEST_CASE(a_zone_without_a_file_is_found_through_its_link) {
   const auto directory = scratch.path().string();
   std::filesystem::copy_file("/usr/share/zoneinfo/Asia/Kolkata", directory + "/Current");
   std::ofstream{directory + "/tzdata.zi"} << "L Missing Former_Name\nL Current Former\n";
-  BOOST_TEST(time_zone::load("Former", directory)->period_at(0).offset == 330 * 60);
+  BOOST_TEST(time_zone::load("Former", directory).period_at(0).offset == 330 * 60);
   for (const char* name : {"Former_Name", "Name", "Form"})
     BOOST_CHECK_THROW(time_zone::load(name, directory), std::invalid_argument);
 }
@@ -184,27 +171,50 @@ BOOST_AUTO_TEST_CASE(a_run_does_not_repeat_if_its_turn_has_an_earlier_time) {
   BOOST_TEST(value(next_run({.cron = "* * * * *"}, wall_ms{60'000}, wall_ms{59'990})) == 120'000u);
 }
 
-BOOST_AUTO_TEST_CASE(every_form_of_yearly_rule_agrees_with_the_c_library) {
-  for (const auto* footer : {"CET-1CEST,M3.5.0,M10.5.0/3", "<-02>2<-01>,M3.5.0/-1,M10.5.0/0", "AAA-3:30BBB,J60/24,J264",
-                             "AAA5BBB3:15:30,59/1:30,300", "EET-2EEST,M3.4.4/50,M10.4.4/50"}) {
-    const libc_zone expected{footer};
-    const auto zone = time_zone::parse(zone_file(footer)).value();
-    for (auto time = utc("2095-01-01T00:00:00Z"), last = utc("2105-01-01T00:00:00Z"); time < last;) {
+BOOST_AUTO_TEST_CASE(every_installed_zone_agrees_with_the_c_library) {
+  std::ifstream index{"/usr/share/zoneinfo/tzdata.zi"};
+  std::size_t zones = 0;
+  for (std::string line; std::getline(index, line);) {
+    if (!line.starts_with("Z "))
+      continue;
+    const auto name = line.substr(2, line.find(' ', 2) - 2);
+    const libc_zone expected{name};
+    const auto zone = time_zone::load(name);
+    // After 2037, a file has a yearly rule in place of a list.
+    for (auto time = utc("2024-01-01T00:00:00Z"), last = utc("2060-01-01T00:00:00Z"); time < last;) {
       const auto [offset, end] = zone.period_at(time);
-      BOOST_TEST_REQUIRE((offset == expected.offset(time) && offset == expected.offset(end - 1)), footer << time);
+      if (end <= time || offset != expected.offset(time) || offset != expected.offset(std::min(end, last) - 1))
+        BOOST_FAIL(name << " differs in the period from " << time);
       time = end;
     }
+    ++zones;
   }
-  const auto permanent = time_zone::parse(zone_file("EST5EDT,0/0,J365/25")).value();
-  BOOST_TEST(permanent.period_at(utc("2050-01-01T05:00:00Z")).offset == -4 * 3600);
+  BOOST_TEST(zones > 300u);
 }
 
-BOOST_AUTO_TEST_CASE(a_damaged_zone_file_is_refused) {
-  const auto file = zone_file("CET-1CEST,M3.5.0,M10.5.0/3");
-  for (std::size_t size = 0; size < file.size(); ++size)
-    BOOST_TEST(!time_zone::parse(bytes_view{file}.first(size)));
-  for (const auto* footer : {"CET", "CET-1CEST", "CET-1CEST,M13.5.0,M10.5.0", "CET-99CEST,1,2", "<CET-1"})
-    BOOST_TEST(!time_zone::parse(zone_file(footer)), footer);
+BOOST_AUTO_TEST_CASE(an_updated_zone_takes_effect_and_a_damaged_or_deleted_one_stays_in_use) {
+  const testing::scratch_directory scratch;
+  const auto file = scratch.path() / "Zone";
+  auto modified = std::filesystem::file_time_type::clock::now();
+  const auto offset_with = [&](const std::string& source) {
+    std::filesystem::remove(file);
+    if (!source.empty()) {
+      std::filesystem::copy_file("/usr/share/zoneinfo/" + source, file);
+      last_write_time(file, modified += std::chrono::seconds{1});
+    }
+    return time_zone::load("Zone", scratch.path()).period_at(0).offset / 60;
+  };
+  BOOST_CHECK_THROW(offset_with("tzdata.zi"), std::invalid_argument);
+  BOOST_TEST(offset_with("Asia/Kolkata") == 330);
+  for (const auto* source : {"Asia/Tokyo", "tzdata.zi", ""})
+    BOOST_TEST(offset_with(source) == 540);
+}
+
+BOOST_AUTO_TEST_CASE(a_program_accepts_the_schedules_that_a_node_does) {
+  for (const auto& entry : shared_cases("schedules"))
+    BOOST_CHECK_NO_THROW(check_schedule(rule_of(entry), at_second(utc("2024-01-01T00:00:00Z"))));
+  for (const auto& entry : shared_cases("invalid"))
+    BOOST_CHECK_THROW(check_schedule(rule_of(entry), wall_ms{1}), std::invalid_argument);
 }
 
 BOOST_AUTO_TEST_CASE(random_rules_agree_with_a_search_of_every_minute) {
