@@ -103,7 +103,11 @@ entry_result simulated_node::append(bytes entry) {
   const auto news = news_of(entry);
   for (auto& bot : bots_) {
     bot.is_woken = bot.is_woken || std::ranges::count(news.inboxes, bot.id()) > 0;
-    bot.is_changed = bot.is_changed || news.concerns_all_bots || std::ranges::count(news.identities, bot.id()) > 0;
+    const bool is_named = std::ranges::count(news.identities, bot.id()) > 0;
+    if (is_named && news.retried_letter != 0)
+      bot.events.emplace_back(bot_retries_ordered{{news.retried_letter}});
+    else
+      bot.is_changed = bot.is_changed || news.concerns_all_bots || is_named;
     for (const auto& session : news.sessions)
       bot.events.emplace_back(bot_presence{session.identity});
   }
