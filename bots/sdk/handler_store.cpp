@@ -34,8 +34,7 @@ turn_result handler_store::run(const program& of, const turn_request& request, c
 
 handler_store::prepared_step handler_store::prepare_step(const program& of, turn_request request,
                                                          const outside_world& outside, const progress_sink& progress) {
-  const auto step = std::make_shared<started_step>(
-      started_step{std::chrono::steady_clock::now(), std::move(request), outside, progress});
+  const auto step = std::make_shared<started_step>(started_step{now_(), std::move(request), outside, progress});
   turn_result instead;
   step->handler = take(of, step->request, instead);
   step->function = step->handler ? step->handler->find_step(step->request, instead) : nullptr;
@@ -59,7 +58,7 @@ void handler_store::run_started(started_step& step, const std::stop_token& stop,
   step.function.reset();
   if (!end_step(step, request.then && is_outcome(result) && !stop.stop_requested()))
     return answer(result, {});
-  const auto passed = std::chrono::steady_clock::now() - step.read_at;
+  const auto passed = now_() - step.read_at;
   result.continued_ms = std::chrono::duration_cast<milliseconds>(passed).count();
   answer(result, {});
 

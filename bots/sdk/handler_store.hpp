@@ -3,6 +3,7 @@
 
 #include "row_source.hpp"
 
+#include <chrono>
 #include <mutex>
 #include <stop_token>
 
@@ -13,6 +14,12 @@ class kept_handler;
 /// Thread-safe. It must outlive its prepared steps.
 class handler_store {
 public:
+  /// Measures `continued_ms`.
+  using clock = std::function<std::chrono::steady_clock::time_point()>;
+
+  handler_store() = default;
+  explicit handler_store(clock now) : now_{std::move(now)} {}
+
   /// Any request but `stop`; `then` is ignored. `more_rows` and `checkpoint` may be empty.
   turn_result run(const program& of, const turn_request& request, const outside_world& outside,
                   const row_source& more_rows = {}, const checkpoint_sink& checkpoint = {});
@@ -39,6 +46,7 @@ private:
   /// Requires the lock.
   bool holds(const started_step& step) const;
 
+  clock now_ = std::chrono::steady_clock::now;
   std::mutex mutex_;
   std::map<std::uint64_t, handler_pointer> handlers_;
 };

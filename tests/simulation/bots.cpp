@@ -1,6 +1,8 @@
 #include "tests/simulation/bots.hpp"
 
 #include "actors/bots/queries/query_rules.hpp"
+#include "actors/fanout/news.hpp"
+#include "storage/log/event_log.hpp"
 #include "tests/simulation/workload.hpp"
 
 namespace signet::simulation {
@@ -41,7 +43,8 @@ bot_seat::bot_seat(world& in, std::size_t node, std::uint64_t life, workload* ru
                                                                                    })} {}
 
 void bot_seat::turned(const shown& now, bool leads_surely) {
-  const bool moved = std::exchange(applied_, now.applied) != now.applied;
+  const auto applied_before = std::exchange(applied_, now.applied);
+  const bool moved = applied_before != now.applied;
   if (term_ == 0) {
     if (!moved || !find_bot(world_.store(node_).read(), who_.id()))
       return;
@@ -51,27 +54,34 @@ void bot_seat::turned(const shown& now, bool leads_surely) {
   term_ = value(now.term);
   tell_who_leads();
   if (moved && workload_ != nullptr && (leads_ || believes_))
-    look_for_orders();
+    pass_on_orders(applied_before);
   if (moved && (leads_ || believes_))
     feed(bot_woken{});
 }
 
-void bot_seat::look_for_orders() {
-  const auto seen = [&] {
+/// As the fanout of a node does.
+void bot_seat::pass_on_orders(log_index after) {
+  bool has_changed = false;
+  bot_retries_ordered retries;
+  {
     const auto txn = world_.store(node_).read();
-    const auto row = find_bot(txn, who_.id()).value_or(bot_row{});
-    std::uint64_t cancellations = 0;
-    scan<table::bot_timer_names>(txn, {}, [&](const bot_timer_name_key& key, const due_row& timer) {
-      cancellations += timer_name{key.name}.is<timers::cancellation>()
-                           ? scramble(value(timer.due) ^ read_u64(key.user.raw.data()))
-                           : 0;
-      return true;
-    });
-    return std::array{value(row.release), row.dead_letters, row.letters, txn.count(table::letter_retries::ref),
-                      cancellations};
-  }();
-  if (std::exchange(orders_seen_, seen) != seen)
+    for (auto index = next(after); index <= applied_; index = next(index)) {
+      txn.forget_rows();
+      const auto record = event_log::find(txn, index);
+      if (!record || record->type != 1)
+        continue;
+      const auto found = news_of(record->payload, index, false);
+      const bool is_ours = found.concerns_all_bots || std::ranges::count(found.identities, who_.id()) > 0;
+      if (is_ours && found.retried_letter != 0)
+        retries.letters.push_back(found.retried_letter);
+      else
+        has_changed = has_changed || is_ours;
+    }
+  }
+  if (has_changed)
     feed(bot_changed{});
+  if (!retries.letters.empty())
+    feed(std::move(retries));
 }
 
 void bot_seat::tell_who_leads() {
@@ -114,21 +124,34 @@ void bot_seat::feed_later(micros after, bot_event event) {
 
 void bot_seat::carry_out(const propose_for_bot& order) {
   said_ = order.entry;
-  if (const auto read = read_entry(aligned_bytes{*order.entry}.view()); !read)
+  const aligned_bytes entry{*order.entry};
+  const auto read = read_entry(entry.view());
+  if (!read)
     throw finding("a runner proposes an entry that cannot be read: " + render(read.error()));
+  const auto* committed = std::get_if<committed_content>(&read->what);
+  const auto continued = committed != nullptr ? std::ranges::count_if(committed->turns, &bot_turn::continues_step) : 0;
   world_.count(happening::memory_limit_reached, core_.picture().conversations >= quick_rules(world_).conversations_max);
   world_.ask(node_, {*order.entry},
-             [me = weak_from_this(), number = order.number](std::size_t, const result<entry_result>& said) {
-               if (auto self = me.lock())
-                 self->feed(bot_answered{number, said});
+             [me = weak_from_this(), number = order.number, continued](std::size_t, const result<entry_result>& said) {
+               const auto self = me.lock();
+               if (!self)
+                 return;
+               self->world_.count(happening::continued_step, said && said->code == ec::ok ? continued : 0);
+               self->feed(bot_answered{number, said});
              });
 }
 
 void bot_seat::carry_out(const start_bot_host& order) {
-  hosts_->start(order, [this, version = reads_.program_of(order.release).value().version,
-                        handlers = std::make_shared<bots::handler_store>()](const auto& request) {
+  const auto version = reads_.program_of(order.release).value().version;
+  const auto handlers = std::make_shared<bots::handler_store>(
+      [&in = world_] { return std::chrono::steady_clock::time_point{std::chrono::microseconds{in.now()}}; });
+  const auto run_turn = [=, this](const bots::turn_request& request) {
     return workload_ != nullptr ? workload_->run(version, request, *handlers) : run(request);
-  });
+  };
+  const auto prepare_step = [=, this](bots::turn_request request) {
+    return workload_->prepare_step(version, std::move(request), *handlers);
+  };
+  hosts_->start(order, {run_turn, prepare_step});
 }
 
 void bot_seat::carry_out(const fetch_for_bot& order) {

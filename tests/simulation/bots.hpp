@@ -36,7 +36,7 @@ private:
   void carry_out(const tell_of_bot& order) const;
   void carry_out(const wake_bot_at& order);
   bots::turn_result run(const bots::turn_request& asked);
-  void look_for_orders();
+  void pass_on_orders(log_index after);
 
   world& world_;
   std::size_t node_;
@@ -47,7 +47,6 @@ private:
   bot_core core_;
   std::shared_ptr<executors> hosts_;
   bool has_stopped_own_host_ = false; ///< in this step of the core
-  std::array<std::uint64_t, 5> orders_seen_{};
   std::deque<bot_event> events_;
   bool feeding_ = false, leads_ = false, believes_ = false;
   std::uint64_t told_ = 0; ///< in which term it leads, as it was told; 0: it does not

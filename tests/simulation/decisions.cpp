@@ -336,6 +336,11 @@ std::string_view name(happening what) {
     case happening::requests_joined: return "requests_joined";
     case happening::steps_finished: return "steps_finished";
     case happening::awaited_steps_finished: return "awaited_steps_finished";
+    case happening::lone_steps_finished: return "lone_steps_finished";
+    case happening::turn_continued: return "turn_continued";
+    case happening::continued_step: return "continued_step";
+    case happening::invocations_moved: return "invocations_moved";
+    case happening::suspended_at_level_rise: return "suspended_at_level_rise";
     case happening::signals_taken: return "signals_taken";
     case happening::step_repeated: return "step_repeated";
     case happening::grown: return "grown";

@@ -95,6 +95,11 @@ enum class happening : std::uint8_t {
   requests_joined,
   steps_finished,
   awaited_steps_finished,
+  lone_steps_finished,
+  turn_continued,          ///< a program has run the turn after a step
+  continued_step,          ///< the log has taken such a turn
+  invocations_moved,       ///< by one order of the operator
+  suspended_at_level_rise, ///< an invocation
   signals_taken,
   step_repeated,
   trailer_bytes,              ///< a record of which contents have gone

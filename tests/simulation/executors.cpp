@@ -61,14 +61,31 @@ void executors::run_step(const run_bot_step& order) {
   if (found == hosts_.end() || order.request.stop)
     return;
   to_host(found->second, [=, this, where = found->second] {
-    const bot_turn_ended ended{where->id, where->runs(order.request)};
-    const bool is_slow = !world_.quiet() && how_.percent(15), dies = !world_.quiet() && how_.percent(3);
-    in_host(where, how_.between(50, is_slow ? slow_turn_max : quick_turn_max), [=, this] {
-      if (dies)
-        return kill(where);
-      to_runner(*where, [=, this] { tell_(ended); });
-    });
+    auto request = order.request;
+    if (!world_.quiet() && how_.percent(5))
+      request.then.reset();
+    const bool is_slow = !world_.quiet() && how_.percent(15);
+    in_host(where, how_.between(50, is_slow ? slow_turn_max : quick_turn_max),
+            [=, this, step = where->runs.prepare_step(std::move(request))] { finish_step(where, step); });
   });
+}
+
+void executors::finish_step(const host_ptr& where, const bots::handler_store::prepared_step& step) {
+  std::vector<bot_turn_ended> results;
+  step({}, [&](const bots::turn_result& result, const auto&) { results.push_back({where->id, result}); });
+  const auto answer_or_die = [=, this](const bot_turn_ended& ended) {
+    if (!world_.quiet() && how_.percent(2))
+      kill(where);
+    else
+      to_runner(*where, [=, this] { tell_(ended); });
+  };
+  answer_or_die(results.at(0));
+  if (results.size() == 1)
+    return;
+  world_.count(happening::turn_continued);
+  const bool is_late = !world_.quiet() && how_.percent(5);
+  in_host(where, how_.between(50, is_late ? slow_turn_max : quick_turn_max),
+          [=, turn = results.at(1)] { answer_or_die(turn); });
 }
 
 void executors::kill(const host_ptr& where) {
@@ -86,7 +103,7 @@ void executors::execute(const host_ptr& where, const bots::turn_request& request
     where->turns.erase(request.id);
     if (dies)
       return kill(where);
-    bot_turn_ended ended{where->id, where->runs(request)};
+    bot_turn_ended ended{where->id, where->runs.run_turn(request)};
     ended.result.id = request.id;
     world_.count(where->node == node_ ? happening::turn_on_leader : happening::turn_on_other_node);
     if (world_.traced())

@@ -6,13 +6,17 @@
 // host does not know that, so its results still arrive, often while another host runs a later turn of the same actor.
 
 #include "actors/bots/scheduler/bot_ports.hpp"
+#include "handler_store.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace signet::simulation {
 
 class executors : public std::enable_shared_from_this<executors> {
 public:
-  using program = std::function<bots::turn_result(const bots::turn_request&)>;
+  struct program {
+    std::function<bots::turn_result(const bots::turn_request&)> run_turn;
+    std::function<bots::handler_store::prepared_step(bots::turn_request)> prepare_step;
+  };
 
   /// `tell` passes an event to the runner on `node`. Only a program with a short timeout can bear `loses_frames`.
   executors(world& in, std::size_t node, chance& how, bool loses_frames, std::function<void(bot_event)> tell);
@@ -21,7 +25,8 @@ public:
   /// Whether the host was on the runner's own node.
   bool stop(std::uint64_t id);
   void run(const run_bot_turn& order, bots::turn_request request);
-  /// A step may be slow or end its process, and it ignores the request to stop.
+  /// A step may be slow or end its process, and it ignores the request to stop. The turn that is offered with it may be
+  /// ignored, be late, or end the process.
   void run_step(const run_bot_step& order);
   void check(const check_bot_host& order);
   void answer_checkpoint(const answer_bot_checkpoint& order);
@@ -51,6 +56,7 @@ private:
   };
 
   void execute(const host_ptr& where, const bots::turn_request& request, bool dies);
+  void finish_step(const host_ptr& where, const bots::handler_store::prepared_step& step);
   void kill(const host_ptr& where);
   void ask_for_checkpoint(const host_ptr& where, bots::turn_request request, const bot_turn_ended& if_declined);
   void receive_result(const host& from, const permalink& actor, bot_turn_ended result);

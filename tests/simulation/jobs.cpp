@@ -8,9 +8,9 @@ using namespace storage;
 
 namespace {
 
-constexpr std::size_t asked_user = 1;
-constexpr std::array job_verbs{"first", "first", "all",   "all",   "later", "cancel", "every",
-                               "http",  "steps", "steps", "steps", "runs",  "runs",   "signals"};
+constexpr std::size_t chatting_user = 0, asked_user = 1;
+constexpr std::array job_verbs{"first", "first", "all",  "all",  "later",   "cancel", "every", "http", "steps",
+                               "steps", "steps", "runs", "runs", "signals", "lone",   "lone",  "lone", "chat"};
 
 /// How notes begin, and what they show.
 constexpr std::pair<std::string_view, happening> counted_notes[] = {
@@ -20,8 +20,23 @@ constexpr std::pair<std::string_view, happening> counted_notes[] = {
     {"work stopped", happening::callee_cancelled}, {"told", happening::tell_arrived},
     {"tick", happening::timer_recurred},           {"fetched", happening::requests_joined},
     {"steps taken", happening::steps_finished},    {"runs taken", happening::awaited_steps_finished},
-    {"signalled", happening::signals_taken},
+    {"signalled", happening::signals_taken},       {"lone steps taken", happening::lone_steps_finished},
 };
+
+bool is_broken(std::string_view version, const bots::turn_request& request) {
+  return version.ends_with("broken") && request.actor.starts_with("job/") && request.actor.back() % 3 == 0;
+}
+
+/// A broken turn fails after its first effect, if it has any.
+bots::turn_result with_bug(bots::turn_result result) {
+  if (result.begin)
+    return result;
+  bots::turn_result failed;
+  failed.id = result.id;
+  failed.outside = std::move(result.outside);
+  failed.error = "a bug";
+  return failed;
+}
 
 } // namespace
 
@@ -30,21 +45,28 @@ const bots::program& jobs::program(std::string_view) const { return jobs_program
 bots::turn_result jobs::run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) {
   const bool continues =
       !request.journal.empty() || request.cache || std::holds_alternative<bots::timer_fired>(request.cause);
-  const auto run_effect = [this](std::string_view, const std::string& key, const auto& make_body) {
+  auto result = handlers.run(program(version), request, outside());
+  return continues && is_broken(version, request) ? with_bug(std::move(result)) : result;
+}
+
+bots::handler_store::prepared_step jobs::prepare_step(std::string_view version, bots::turn_request request,
+                                                      bots::handler_store& handlers) {
+  const auto broken_turn = request.then && is_broken(version, request) ? request.then->id : 0;
+  return [broken_turn, step = handlers.prepare_step(program(version), std::move(request), outside())](
+             const std::stop_token& stop, const bots::handler_store::result_sink& answer) {
+    step(stop, [&](const bots::turn_result& result, const bots::turn_request& of) {
+      answer(result.id == broken_turn ? with_bug(result) : result, of);
+    });
+  };
+}
+
+bots::outside_world jobs::outside() {
+  return [this](std::string_view, const std::string& key, const auto& make_body) {
     const auto result = call_service(make_body(key), key);
     if (!result)
       throw bots::error{"the response is lost"};
     return *result;
   };
-  const bool is_broken =
-      version.ends_with("broken") && continues && request.actor.starts_with("job/") && request.actor.back() % 3 == 0;
-  auto result = handlers.run(program(version), request, run_effect);
-  if (!is_broken || result.begin || request.step) // a broken turn fails after its first effect, if it has any
-    return result;
-  bots::turn_result failed;
-  failed.outside = result.outside;
-  failed.error = "a bug";
-  return failed;
 }
 
 std::optional<bots::http_response> jobs::serve(const bots::http_wanted& wanted) {
@@ -69,7 +91,9 @@ std::vector<std::string> jobs::next_messages(std::size_t user) {
 
 std::string jobs::start_job(std::size_t user) {
   const auto id = std::ssize(jobs_) + 1;
-  const auto& added = jobs_[id] = {user, user == asked_user ? "ask" : job_verbs[how_.below(job_verbs.size())]};
+  auto& added = jobs_[id] = {user, user == asked_user ? "ask" : job_verbs[how_.below(job_verbs.size())]};
+  if (added.verb == "chat" && user != chatting_user)
+    added.verb = "lone";
   // An erasure ends a job before it can cancel its long work.
   const auto long_ms = user == erasable_user ? 400 : job_hour_ms;
   const auto short_ms = how_.between(2, 100), pause_ms = how_.between(10, 300);
@@ -93,6 +117,37 @@ void jobs::check_outcome(const read_txn& txn) {
   for (const auto& [id, each] : jobs_)
     if (!is_erased(each.user))
       check_job(notes, id);
+  if (!world_.lets_go())
+    check_replies(txn, notes);
+}
+
+void jobs::check_inputs(const std::set<std::string>& notes, std::int64_t id) const {
+  const auto of_job = " " + std::to_string(id);
+  for (int position = 1; position <= job_lone_steps; ++position) {
+    const auto inputs = service_.find_inputs(id, position);
+    if (inputs ? !notes.contains(quote_inputs(position, *inputs) + of_job)
+               : notes.contains("lone steps taken" + of_job))
+      throw finding("job" + of_job + " ends with other values than its step " + std::to_string(position) + " has seen");
+  }
+}
+
+void jobs::check_replies(const read_txn& txn, const std::set<std::string>& notes) const {
+  std::multiset<std::string> replies, noted;
+  const auto user = cast::get().of_workload(1 + chatting_user).id();
+  for (const auto& slice : read_inbox(txn, user, inbox_position{1}, SIZE_MAX, SIZE_MAX)) {
+    const auto loaded = load_batch(txn, slice.index);
+    for (const auto leaf : slice.leaves)
+      replies.emplace(as_text(read_object(loaded.batch.message(leaf).body).value().body));
+  }
+  std::erase_if(replies, [](const std::string& each) { return !each.starts_with("inputs"); });
+  for (const auto& note : notes)
+    if (note.starts_with("inputs") && jobs_.at(std::stoll(note.substr(note.rfind(' ')))).verb == "chat")
+      noted.insert(note);
+  const auto [reply, note] = std::ranges::mismatch(replies, noted);
+  if (reply != replies.end() || note != noted.end())
+    throw finding("the replies before steps differ from the values of their handlers: " +
+                  (reply == replies.end() ? "no reply" : *reply) + " and " +
+                  (note == noted.end() ? "no value" : *note));
 }
 
 void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const {
@@ -113,8 +168,10 @@ void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const 
                 has("begin") == has("other " + std::to_string(number)),
             "has lost a signal, or the mail that it has overtaken");
   require(!has("refused"), "was refused by a worker");
-  const auto actor =
-      verb == "ask" ? cast::get().of_workload(1 + user).id() : id_of_actor("job/" + bots::typed_key{id}.encoded());
+  if (verb == "lone" || verb == "chat")
+    check_inputs(notes, id);
+  const auto actor = verb == "ask" || verb == "chat" ? cast::get().of_workload(1 + user).id()
+                                                     : id_of_actor("job/" + bots::typed_key{id}.encoded());
   require(!has("interrupted") || is_cancelled_by_operator(actor), "was cancelled although nobody asked for that");
 }
 

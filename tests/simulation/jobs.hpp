@@ -6,6 +6,7 @@
 //   every job has begun and ended, and so has every call that it has started, unless its user was erased
 //   every tell that was not cancelled has run, and only the operator has interrupted a job
 //   every signal was taken by a wait or by its handler, and the mail that it has overtaken has run in order
+//   a step, the reply before it and the end of its handler have all seen the same clock, UUID and random numbers
 //   the rules of outside_service.hpp have held
 
 #include "tests/simulation/outside_service.hpp"
@@ -17,6 +18,8 @@ class jobs final : public workload {
 public:
   explicit jobs(world& in) : workload{in, "jobs"} {}
   bots::turn_result run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) override;
+  bots::handler_store::prepared_step prepare_step(std::string_view version, bots::turn_request request,
+                                                  bots::handler_store& handlers) override;
   std::optional<bots::http_response> serve(const bots::http_wanted& wanted) override;
 
 private:
@@ -30,10 +33,13 @@ private:
   bool is_personal(const std::string&) const override { return true; }
   void check_outcome(const storage::read_txn& txn) override;
 
+  bots::outside_world outside();
   /// Nothing: the service has acted, and its response is lost.
   std::optional<std::string> call_service(const std::string& body, const std::string& key);
   std::string start_job(std::size_t user);
   void check_job(const std::set<std::string>& notes, std::int64_t id) const;
+  void check_inputs(const std::set<std::string>& notes, std::int64_t id) const;
+  void check_replies(const storage::read_txn& txn, const std::set<std::string>& notes) const;
 
   std::map<std::int64_t, started> jobs_;
   outside_service service_;

@@ -3,6 +3,7 @@
 #include "tests/simulation/bank.capnp.h"
 #include "tests/simulation/outside_service.hpp"
 
+#include <random>
 #include <sstream>
 
 namespace signet::simulation {
@@ -148,12 +149,16 @@ public:
   void take(const bots::call_answer<>& ended) {
     step_.previous_result = ended.succeeded() ? ended.result() : "unknown";
   }
+  std::string quote_last_inputs() const { return quote_inputs(step_.position, step_.inputs); }
 
 private:
   std::string next(const std::string& name) {
     ++step_.position;
     step_.name = name;
-    step_.inputs = std::to_string(ms_of(c_.now())) + "/" + std::to_string(c_.random()());
+    step_.inputs = std::to_string(ms_of(std::chrono::floor<milliseconds>(std::chrono::system_clock::now())));
+    step_.inputs += "/" + c_.uuid();
+    step_.inputs += "/" + std::to_string(std::random_device{}());
+    step_.inputs += "/" + std::to_string(c_.random()());
     return step_.to_text();
   }
 
@@ -209,6 +214,38 @@ dialogue await_steps(context& c, const job it) {
       sides[0].effect("confirm");
   }
   it.note(c, "runs taken");
+  it.note(c, "end");
+}
+
+/// Most of its steps share one timer. A sleep, a timeout or an effect interrupts that in some jobs.
+dialogue await_lone_steps(context& c, const job it) {
+  step_sequence steps{c, it.id};
+  std::vector<std::string> given;
+  if (it.verb == "chat")
+    it.note(c, "begin");
+  try {
+    for (int number = 0; number < job_lone_steps; ++number) {
+      const auto variant = number == 1 + it.pause_ms % job_lone_steps ? it.short_ms % 3 : -1;
+      if (variant == 0)
+        co_await c.sleep(5ms);
+      if (variant == 1)
+        step_sequence{c, -it.id}.effect("audit");
+      const auto step = steps.run("step" + std::to_string(number));
+      given.push_back(steps.quote_last_inputs());
+      if (it.verb == "chat")
+        c.reply(given.back() + " " + std::to_string(it.id));
+      if (variant == 2)
+        co_await c.timeout(step, 1h);
+      else
+        co_await step;
+      steps.take(step);
+    }
+    it.note(c, "lone steps taken");
+  } catch (const call_failed& failure) {
+    it.note_failure(c, failure, time_point::max(), "");
+  }
+  for (const auto& inputs : given)
+    it.note(c, inputs);
   it.note(c, "end");
 }
 
@@ -291,6 +328,8 @@ dialogue run_job(context& c) {
   it.note(c, "begin");
   if (it.verb == "runs")
     return await_steps(c, it);
+  if (it.verb == "lone")
+    return await_lone_steps(c, it);
   if (it.verb == "signals")
     return await_signals(c, it);
   if (it.verb == "first")
@@ -330,6 +369,8 @@ public:
     parallel(4);
     on_text([](context& c) {
       const job it{c.text()};
+      if (it.verb == "chat")
+        return await_lone_steps(c, it);
       return it.verb == "ask" ? ask_user(c, it) : forward_job(c, it);
     });
     actor_kind("worker").on_text([](context& c) { return serve_as_worker(c); });

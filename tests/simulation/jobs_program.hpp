@@ -10,6 +10,8 @@
 //   http     sends three requests together, and then takes the first response of two more
 //   steps    calls outside_service.hpp several times before a timed call, and directly after its answer, its timeout or
 //            a cancellation
+//   lone     awaits one step after another, and at the end notes the clock, UUID and random numbers that each was given
+//   chat     (in the conversation) does the same, and also sends these values in a reply before each step
 //   ask      (in the conversation) asks a question, and takes the next message as the answer unless the pause ends
 //   first
 //
@@ -25,7 +27,13 @@ inline constexpr std::int64_t job_hour_ms = 3'600'000;
 
 inline constexpr std::string_view steps_url = "https://steps.invalid/";
 
+inline constexpr int job_lone_steps = 12;
 inline constexpr int job_signals = 4; ///< of each job with the verb "signals"
+
+/// How a note or a reply states the inputs of a step.
+inline std::string quote_inputs(std::int64_t position, const std::string& inputs) {
+  return "inputs " + std::to_string(position) + " " + inputs;
+}
 
 const bots::program& jobs_program();
 

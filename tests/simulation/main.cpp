@@ -46,7 +46,7 @@ constexpr known_bug known_bugs[] = {
   {"FOLD_UNREAD", 500},     {"FOLD_BY_SIGHT", 500},     {"EARLIER_LOST", 500},        {"DELETE_EARLY", 500},
   {"PIN_IGNORED", 500},     {"LETTER_FORGETS", 500},    {"DEADLINE_ABANDONS", 500},  {"STALE_EXECUTOR", 500},
   {"ACK_UNCOMMITTED", 500}, {"RESULTS_FORGOTTEN", 500}, {"CAUSE_UNPINNED", 500},
-  {"DELIVER_UNCOMMITTED", 500}, {"DELIVER_ERASED", 500},
+  {"DELIVER_UNCOMMITTED", 500}, {"DELIVER_ERASED", 500}, {"LATE_OUTCOME", 2'000},
   {"CONTENTS_UNASKED", 0, "absent_member"}, {"SEND_FOLDED", 0, "asked_for_what_is_gone"},
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},
@@ -58,8 +58,12 @@ const std::map<std::string_view, std::uint64_t> catching_seeds = {
   {"RECOVER_OLD_ID", 227}, {"ORDERS_FORGOTTEN", 79}, {"RESENT_STAYS", 56},
   {"FOLD_UNREAD", 56},   {"FOLD_BY_SIGHT", 56},   {"EARLIER_LOST", 56},     {"DELETE_EARLY", 56},
   {"PIN_IGNORED", 15},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15},
-  {"ACK_UNCOMMITTED", 45}, {"RESULTS_FORGOTTEN", 5}, {"CAUSE_UNPINNED", 5}, {"DELIVER_ERASED", 105},
+  {"ACK_UNCOMMITTED", 9}, {"RESULTS_FORGOTTEN", 8}, {"CAUSE_UNPINNED", 32}, {"DELIVER_ERASED", 105},
+  {"STALE_EXECUTOR", 45}, {"LATE_OUTCOME", 197},
 };
+
+/// So many seeds in a row always have one.
+constexpr std::uint64_t seeds_with_continued_step = 30;
 
 double clock_seconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -362,6 +366,11 @@ int run_campaign(const arguments& how) {
               static_cast<double>(c.healed_in) / 1000, all.failed ? "FOUND something" : "nothing found");
   if (!how.quiet)
     print_counts(c);
+  if (!all.failed && how.bug.empty() && all.seeds >= seeds_with_continued_step &&
+      c.happenings[static_cast<std::size_t>(happening::continued_step)] == 0) {
+    std::printf("FOUND: no step was recorded together with its turn, so the campaign has not tested that\n");
+    return 1;
+  }
   return all.failed ? 1 : 0;
 }
 

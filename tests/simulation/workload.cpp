@@ -20,6 +20,11 @@ namespace {
 constexpr std::uint64_t workload_operator = 900;
 constexpr std::uint32_t turn_timeout_ms = 1'000; ///< a lost frame is noticed only after this time
 
+/// Release 0 is the current one.
+std::string find_version(const read_txn& txn, log_index release) {
+  return bots::read_manifest(find_release(txn, workload::identity().id(), release).value().manifest).version;
+}
+
 } // namespace
 
 std::unique_ptr<workload> workload::for_seed(world& in) {
@@ -41,15 +46,22 @@ void workload::tick() {
   const auto leader = world_.find_leader();
   if (!leader)
     return;
-  if (const auto txn = world_.store(*leader).read(); find_level(txn) >= level_of_journals)
+  const auto txn = world_.store(*leader).read();
+  const auto level = find_level(txn);
+  if (std::exchange(is_below_newest_level_, level < level_newest) && level == level_newest)
+    world_.count(happening::suspended_at_level_rise, txn.count(table::invocations::ref));
+  if (level >= level_of_journals)
     act(txn);
 }
 
 void workload::act(const read_txn& txn) {
   const auto what = how_.below(100);
   const auto user = how_.below(users);
-  if (is_deployed_ && !world_.quiet() && what < 55)
+  if (is_deployed_ && !world_.quiet() && what < 55) {
+    if (!is_operating_ && what < 30)
+      move_invocations(txn);
     return send(user);
+  }
   if (is_operating_)
     return;
   if (is_deployed_ && (world_.quiet() || what < 70))
@@ -130,11 +142,8 @@ void workload::tend_letters(const read_txn& txn) {
   const auto begun_on = find_invocation_of_letter(txn, identity().id(), letter.row.user, letter.number)
                             .value_or(invocation_row{})
                             .release;
-  const auto version_of = [&](log_index release) {
-    return bots::read_manifest(find_release(txn, identity().id(), release).value().manifest).version;
-  };
-  const auto fitting = version_of(begun_on).substr(0, 1);
-  if (version_of({}) != fitting && (world_.quiet() || ++repairs_ % 2 == 0))
+  const auto fitting = find_version(txn, begun_on).substr(0, 1);
+  if (find_version(txn, {}) != fitting && (world_.quiet() || ++repairs_ % 2 == 0))
     return deploy(fitting);
   world_.count(happening::letter_retried);
   operate(order(bot_order_given::kind::retry));
@@ -157,6 +166,27 @@ void workload::cancel_invocation(const read_txn& txn) {
           [this](const entry_result& said) { world_.count(happening::cancelled_by_operator, said.code == ec::ok); });
 }
 
+/// Only between releases of one version, which can resume each other's journals.
+void workload::move_invocations(const read_txn& txn) {
+  const auto bot = identity().id();
+  const auto pins = read_pins(txn, bot);
+  if (pins.empty())
+    return;
+  const auto& [from, actors] = *std::next(pins.begin(), static_cast<std::ptrdiff_t>(how_.below(pins.size())));
+  std::vector<log_index> targets;
+  for (const auto& each : read_releases(txn, bot))
+    if (each.index != from && find_version(txn, each.index).front() == find_version(txn, from).front())
+      targets.push_back(each.index);
+  if (targets.empty())
+    return;
+  const auto to = targets[how_.below(targets.size())];
+  const auto actor = how_.percent(50) ? actors[how_.below(actors.size())] : permalink{};
+  if (world_.traced())
+    world_.say("the operator moves invocations from release " + to_string(from) + " to " + to_string(to));
+  operate(bot_ordered_entry({bot, bot_order_given::kind::move, value(to), actor, value(from)}),
+          [this](const entry_result& said) { world_.count(happening::invocations_moved, said.code == ec::ok); });
+}
+
 void workload::deploy(std::string_view version) {
   auto manifest = program(version).manifest();
   manifest.version = version;
@@ -173,6 +203,11 @@ void workload::operate(bytes entry, std::function<void(const entry_result&)> the
                   if (then)
                     then(said);
                 });
+}
+
+bots::handler_store::prepared_step workload::prepare_step(std::string_view version, bots::turn_request request,
+                                                          bots::handler_store& handlers) {
+  return handlers.prepare_step(program(version), std::move(request), {});
 }
 
 std::optional<bots::http_response> workload::serve(const bots::http_wanted& wanted) {

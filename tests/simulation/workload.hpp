@@ -1,7 +1,7 @@
 #pragma once
-// WORKLOAD: a bot of keyed actors on the real SDK. Its users write to it while an operator deploys, rolls back, cancels
-// invocations, retries dead letters, and erases the last user. Each workload adds its program, its messages and its
-// checks. For all of them, no mail, journal, pin, timer or dead letter may be left at the end.
+// WORKLOAD: a bot of keyed actors on the real SDK. Its users write to it while an operator deploys, rolls back, moves
+// and cancels invocations, retries dead letters, and erases the last user. Each workload adds its program, its messages
+// and its checks. For all of them, no mail, journal, pin, timer or dead letter may be left at the end.
 
 #include "actors/requests/bot_query.hpp"
 #include "handler_store.hpp"
@@ -22,6 +22,8 @@ public:
   /// the error "a bug".
   virtual bots::turn_result run(std::string_view version, bots::turn_request request,
                                 bots::handler_store& handlers) = 0;
+  virtual bots::handler_store::prepared_step prepare_step(std::string_view version, bots::turn_request request,
+                                                          bots::handler_store& handlers);
   /// The HTTP service, which returns the body of the request. Nothing: it fails, before or after it has acted.
   virtual std::optional<bots::http_response> serve(const bots::http_wanted& wanted);
   /// Runs a query that reads no rows.
@@ -61,6 +63,7 @@ private:
   void send(std::size_t user);
   void tend_letters(const storage::read_txn& txn);
   void cancel_invocation(const storage::read_txn& txn);
+  void move_invocations(const storage::read_txn& txn);
   void deploy(std::string_view version);
   /// The operator does one thing at a time.
   void operate(bytes entry, std::function<void(const entry_result&)> then = nullptr);
@@ -71,7 +74,7 @@ private:
   };
 
   std::string name_;
-  bool is_deployed_ = false, is_operating_ = false;
+  bool is_deployed_ = false, is_operating_ = false, is_below_newest_level_ = false;
   std::array<user_state, users> users_;
   std::set<permalink> cancelled_;
   std::uint64_t repairs_ = 0;
