@@ -1,15 +1,19 @@
 """Jobs that call a service several times before a timed call, and directly after its answer, timeout or cancellation.
 
-Each one ends with two awaited steps and a signal, in an actor that nobody cancels.
+Each one ends with a signal and a run of awaited steps, in an actor that nobody cancels. Another actor then reports the
+values that this handler has at its end.
 """
 import json
+import random
 import socket
+import time
+import uuid
 
 import signet_bot
 
-SERVICE = json.loads("""SETTINGS""")
+SERVICE, VERSION, USES_ORDINARY_VALUES = json.loads("""SETTINGS""")
 
-bot = signet_bot.Bot("steps", network=True, parallel=4)
+bot = signet_bot.Bot("steps", version=VERSION, network=True, parallel=4)
 
 
 def call_service(request: list[object]) -> str:
@@ -18,6 +22,11 @@ def call_service(request: list[object]) -> str:
         if not (result := connection.makefile().readline()).endswith("\n"):
             raise signet_bot.Error("the response is lost")
     return result.strip()
+
+
+def draw_inputs(c: signet_bot.Context) -> list[object]:
+    ordinary = [str(uuid.uuid4()), time.time(), random.random()] if USES_ORDINARY_VALUES else []
+    return [c.now_ms, c.random.random(), *ordinary]
 
 
 @bot.on("text")
@@ -38,7 +47,7 @@ async def run_job(c: signet_bot.Context) -> None:
     results: list[str] = []
 
     def step(name: str) -> None:
-        inputs = [c.now_ms, c.random.random()]
+        inputs = draw_inputs(c)
         results.append(c.effect(name, lambda key: call_service([c.key, len(results), name, results, key, inputs])))
 
     for name in "decide", "reserve", "pay":
@@ -55,15 +64,25 @@ async def run_job(c: signet_bot.Context) -> None:
 @bot.actor_kind("closer").on("text")
 async def close_job(c: signet_bot.Context) -> None:
     results = c.object()
+    all_inputs = []
 
     def request(name: str) -> signet_bot.Call:
-        inputs = [c.now_ms, c.random.random()]
+        inputs = draw_inputs(c)
+        all_inputs.append(inputs)
         return c.run(name, lambda key: call_service([c.key, len(results), name, results, key, inputs]))
 
     c.tell("approver", c.key, "", personal=False)
     result, decision = await c.all(request("invoice"), c.signal("Decide"))
     results.append(result)
-    await request(decision)
+    for name in decision, "pack", "label", "book", "notify":
+        results.append(await request(name))
+    c.tell("auditor", c.key, json.dumps([results, all_inputs]), personal=False)
+
+
+@bot.actor_kind("auditor").on("text")
+def audit(c: signet_bot.Context) -> None:
+    results, all_inputs = c.object()
+    c.effect("audit", lambda key: call_service([c.key, len(results), "audit", results, key, all_inputs]))
 
 
 @bot.actor_kind("approver").on("text")

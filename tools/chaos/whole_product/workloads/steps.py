@@ -1,12 +1,14 @@
 """Jobs with several effects in a turn, awaited steps and a signal, as the service sees them.
 
 Every request gets a different result and quotes the results before it. So all requests for one step of a job are equal,
-unless a finished step has run again, or the job has changed its path, idempotency key, time or random seed.
+unless a finished step has run again, or the job has changed its path, idempotency key, time, UUID or random seed.
+Jobs are also moved between releases of the same code.
 """
 import itertools
 import json
 import pathlib
 import random
+import threading
 import time
 
 from ..environment import Environment
@@ -15,7 +17,7 @@ from ..model import Finding
 from ..people import Person
 
 STEP_S = 0.1  # faults then often interrupt a turn
-OUTCOME_STEP, LAST_STEP = 3, 6
+OUTCOME_STEP, FIRST_AWAITED_STEP, MOVED_STEP, LAST_STEP = 3, 5, 8, 11
 
 
 class Jobs:
@@ -23,23 +25,53 @@ class Jobs:
         self.env = env
         self.numbers = itertools.count(1)
         self.requests: dict[str, list[str]] = {}  # of the jobs of this round
+        self.releases: list[int] = []  # the newest two that use ordinary UUIDs and clocks
+        self.newest = ""
+        self.holds_jobs, self.has_held_job = False, threading.Event()
         self.service = start_service(env, self.answer)
         self.deploy()
 
     def deploy(self) -> None:
+        uses_ordinary_values = self.env.newer is None  # in the SDK of 0.4.0 they differ in each replay
+        settings = [self.service.server_address, str(next(self.numbers)), uses_ordinary_values]
         source = pathlib.Path(__file__).parent.with_name("steps_bot.py").read_text()
         program = self.env.cluster.directory / "steps.py"
-        program.write_text(source.replace("SETTINGS", json.dumps(self.service.server_address)))
-        self.env.bots["steps"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
+        program.write_text(source.replace("SETTINGS", json.dumps(settings)))
+        deployed = self.env.command("bot", "deploy", program, "--allow-network")
+        self.env.bots["steps"] = deployed["identity"]
+        if uses_ordinary_values:
+            self.releases = [*self.releases[-1:], deployed["release"]]
+
+    def move_between_steps(self) -> None:
+        """The service fails one step of a new job until that job has been moved."""
+        self.deploy()
+        self.holds_jobs = True
+        self.has_held_job.clear()
+        self.env.until("a job is accepted", lambda: self.start(self.env.alice, 500, 60_000))
+        self.env.until("a job is in its run of steps", self.has_held_job.is_set, 90)
+        self.deploy()
+        self.env.command("bot", "move", "steps", "--actor", f"closer/{self.newest}")
+        self.holds_jobs = False
+        self.env.counts["moves of jobs"] += 1
+
+    def try_to_move(self, rng: random.Random) -> None:
+        if len(self.releases) == 2:
+            source, target = rng.sample(self.releases, 2)
+            done = self.env.try_command("bot", "move", "steps", "--from", source, "--release", target)
+            self.env.counts["moves of jobs"] += done.returncode == 0
 
     def start(self, sender: Person, timeout_ms: int, cancel_after_ms: int) -> bool:
-        job = f"j{next(self.numbers)}"
+        job = self.newest = f"j{next(self.numbers)}"
         self.requests[job] = []
         return sender.send(self.env.bots["steps"], f"{job} {timeout_ms} {cancel_after_ms}") is not None
 
     def answer(self, request: str) -> str:
         """Some responses are lost."""
-        self.requests.get(json.loads(request)[0], []).append(request)
+        job, position, *_ = json.loads(request)
+        self.requests.get(job, []).append(request)
+        if self.holds_jobs and position == MOVED_STEP and job == self.newest:
+            self.has_held_job.set()
+            return ""
         time.sleep(STEP_S)
         result = next(self.numbers)
         return "" if result % 23 == 0 else f"{result}\n"
@@ -57,6 +89,8 @@ def resume(env: Environment) -> None:
 
 def step(env: Environment, rng: random.Random) -> bool:
     jobs: Jobs = env.state["jobs"]
+    if rng.random() < 0.3:
+        jobs.try_to_move(rng)
     return jobs.start(rng.choice((env.alice, env.guest)), rng.randrange(100, 500), rng.randrange(300, 1500))
 
 
@@ -68,11 +102,16 @@ def steps_of(requests: list[str]) -> dict[int, str]:
     return steps
 
 
+def check_values(job: str, steps: dict[int, str]) -> None:
+    """A handler ends with the values that its steps have seen."""
+    seen = [json.loads(steps[position])[-1] for position in range(FIRST_AWAITED_STEP, LAST_STEP)]
+    if seen != (reported := json.loads(steps[LAST_STEP])[-1]):
+        raise Finding("values-differ", f"the steps of job {job} have seen {seen}, and its handler has {reported}")
+
+
 def check(env: Environment) -> None:
     jobs: Jobs = env.state["jobs"]
-    if not any(jobs.requests.values()):  # all may have been cancelled before their start, which would check nothing
-        env.until("a job is accepted", lambda: jobs.start(env.alice, 500, 60_000))
-        env.until("a job calls the service", lambda: any(jobs.requests.values()), 90)
+    jobs.move_between_steps()
     started = {job: requests for job, requests in jobs.requests.items() if requests}
 
     def check_finished() -> None:
@@ -83,5 +122,6 @@ def check(env: Environment) -> None:
     env.eventually(check_finished, 90)
     for job, requests in started.items():
         steps = steps_of(jobs.requests.pop(job))
+        check_values(job, steps)
         env.counts[f"jobs with {json.loads(steps[OUTCOME_STEP])[2]}"] += 1
         env.counts["steps repeated"] += len(requests) - len(steps)
