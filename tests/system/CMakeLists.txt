@@ -114,6 +114,7 @@ endforeach()
 set_tests_properties(system_gateway_clients system_gateway_kills system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)
 if(SIGNET_TEST_HOOKS)
   signet_python_test(gateway gateway_faults 300)
+  set_tests_properties(system_gateway_faults PROPERTIES COST 50)
   signet_python_test(gateway gateway_exactly_once 240)
   signet_python_test(gateway gateway_wills 240)
 endif()
@@ -246,7 +247,7 @@ signet_only_in_ci(system_real_limits)
 set_tests_properties(javascript_packages system_limits system_javascript_thin system_messenger system_real_limits
   system_javascript_expired-changes system_javascript_restore PROPERTIES COST 120)
 set_tests_properties(system_retention system_file_inventory system_room system_tutorials system_watching system_bucket system_roster
-  system_newest_data system_stale_restore system_gateway_faults system_disaster system_recovery_record system_gateway_failover
+  system_newest_data system_stale_restore system_disaster system_recovery_record system_gateway_failover
   system_javascript_admins system_javascript_repeated-posts system_javascript_recovery-restore system_javascript_room-removal
   system_javascript_lifetimes PROPERTIES COST 50)
 if(NOT SIGNET_SANITIZE)
