@@ -250,6 +250,22 @@ BOOST_AUTO_TEST_CASE(a_deadline_does_not_overtake_a_step_whose_turn_is_slow) {
   BOOST_TEST(count_leftovers() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_kill_discards_the_turn_and_a_drop_leaves_nothing) {
+  says(0, "a b c");
+  run_step();
+  deliver_all();
+  run_step();
+  order(command::kill, 1, people[0].id());
+  deliver_all();
+  run_steps();
+  BOOST_REQUIRE(dead_letters().size() == 1U);
+  order(command::drop, dead_letters().front().number);
+  run_steps();
+  BOOST_TEST(ran_steps == "ab");
+  BOOST_TEST(texts(0).empty());
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(a_move_discards_the_turn_and_the_next_step_runs_on_the_other_release) {
   says(0, "a b c");
   run_step();
