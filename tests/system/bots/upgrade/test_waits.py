@@ -134,7 +134,10 @@ class Waits(Operating):
         self.wait_for_level(5)
         for bot in BOTS:
             self.deploy(bot)
-        self.order("bot", "move", "moved", "--all")
+        # The previous SDK does not record which effect is failing, so the node cannot check that move.
+        refused = json.loads(self.try_order("bot", "move", "moved", "--all", "--json").stdout)["refused"]
+        self.assertEqual([each["actor"] for each in refused], ["job/effect"])
+        self.order("bot", "move", "moved", "--actor", "job/effect", "--force")
         self.assertEqual(self.finished(), [])
         self.is_upgraded.set()
         for bot in BOTS:

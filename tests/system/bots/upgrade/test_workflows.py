@@ -87,8 +87,9 @@ class Workflows(Operating):
         states = {each["actor"]: each["state"] for each in self.order("invocation", "list", "jobs")[0]["invocations"]}
         self.assertEqual((states["job/" + JOBS[-1]], set(states.values()) - {"retrying"}), ("retrying", {"calling"}))
         self.deploy("jobs")
-        for job in JOBS[-2:]:  # the new SDK resumes the journals of the old one
-            self.order("bot", "move", "jobs", "--actor", "job/" + job)
+        # The new SDK resumes the journals of the old one, which does not record which effect is failing.
+        self.order("bot", "move", "jobs", "--actor", "job/" + JOBS[-2])
+        self.order("bot", "move", "jobs", "--actor", "job/" + JOBS[-1], "--force")
         self.is_up.set()
         self.order("actor", "resume", "jobs", "gate/closed")
 
