@@ -83,6 +83,7 @@ class PythonWorld(unittest.TestCase):
             alice.got(total)
         self.assertRaisesRegex(AssertionError, 'kind "bag"', world.set_state, "bag", "a", 1)
         self.assertRaisesRegex(AssertionError, "bytes of state", world.set_state, "box", "a", "x" * 70_000)
+        self.assertRaisesRegex(AssertionError, "JSON cannot hold", world.set_state, "box", "a", float("nan"))
 
     def test_an_exception_of_a_stub_reaches_the_test_and_the_turn_runs_again(self):
         world = World(bot)

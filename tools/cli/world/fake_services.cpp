@@ -1,6 +1,7 @@
 #include "tools/cli/world/fake_services.hpp"
 
 #include "actor_rules.hpp"
+#include "messages/util/json_input.hpp"
 #include "net/download_rules.hpp"
 #include "net/http_grants.hpp"
 #include "storage/views/files.hpp"
@@ -34,7 +35,7 @@ json ask_stub(test_process& test, const bots::http_wanted& wanted, wall_ms now) 
              {"timeout_ms", request.timeout_ms},
              {"text", ""}};
   bots::write_body(asked, as_bytes(request.body));
-  return json::parse(test.call({{"call", "http"}, {"now", value(now)}}, to_text(asked)));
+  return parse_json<json>(test.call({{"call", "http"}, {"now", value(now)}}, to_text(asked)));
 }
 
 bots::http_response response_of(const json& answer) {

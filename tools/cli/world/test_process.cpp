@@ -1,5 +1,7 @@
 #include "tools/cli/world/test_process.hpp"
 
+#include "messages/util/json_input.hpp"
+
 #include <iostream>
 
 namespace signet::world {
@@ -16,7 +18,7 @@ std::optional<std::string> test_process::read_answer() {
   for (std::string line; std::getline(std::cin, line);) {
     if (!line.starts_with('['))
       return line;
-    std::cout << to_text(obey_(json::parse(line))).append("\n") << std::flush;
+    std::cout << to_text(obey_(parse_json<json>(line))).append("\n") << std::flush;
   }
   return std::nullopt;
 }

@@ -18,6 +18,9 @@ public:
 
 private:
   json reply_to(const json& command) {
+    if (command.is_discarded())
+      return {
+          {"failure", "the test has passed a value that JSON cannot hold, such as NaN or a text that is not Unicode"}};
     const std::string name = command.at(0);
     const std::uint64_t id = command.at(1);
     const auto found = environments_.find(id);
