@@ -326,6 +326,7 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.checkpoints = order.has_checkpoints;
   out.sent = order.sent;
   out.cache = order.cache;
+  out.key_id = order.key_id;
   if (const auto memory = order.memory ? order.memory : storage::find_bot_memory(store_.read(), who_, order.user))
     out.state = {memory->json, memory->data};
   for (const auto& call : order.outside)

@@ -115,6 +115,8 @@ std::string context::outside(std::string_view name, const effect_function& call)
     throw error{"it makes an outside call that was not made then"};
   parts_.need_recorded_calls();
   if (!parts_.request.begun) {
+    if (parts_.request.check && !parts_.result.operations)
+      parts_.result.operations = {{std::string{name}, repetition_key(parts_.request, name)}};
     parts_.result.begin = true;
     throw input_lacking{};
   }

@@ -153,6 +153,7 @@ turn_request request_to_record(turn_request request, const turn_result& result, 
   request.contract = 1;
   request.begun = request.moved = request.checkpoints = false;
   request.sent.clear();
+  request.key_id.clear();
   request.cache.reset();
   request.config.clear(); // it holds secrets
   request.journal.clear();

@@ -53,6 +53,33 @@ handler_cache_order cache_from_json(const json& value) {
   return out;
 }
 
+checked_operation operation_from_json(const json& value) {
+  json_fields fields{value, "operations"};
+  checked_operation out{fields.get_text("name")};
+  if (const auto* key = fields.find_text("key"))
+    out.key = *key;
+  out.count = static_cast<std::uint32_t>(fields.find_number("count", 1, UINT32_MAX).value_or(1));
+  each(fields.find("inputs"), "inputs", [&](const json& item) {
+    json_fields input{item, "inputs"};
+    const auto& name = out.inputs.emplace(input.get_text("name"), input.get_text("hash")).first->first;
+    if (input.find_bool("varies").value_or(false))
+      out.varying.push_back(name);
+    input.end();
+  });
+  out.is_identified = fields.find_bool("identified").value_or(false);
+  fields.end();
+  return out;
+}
+
+json operation_to_json(const checked_operation& operation) {
+  json out{{"name", operation.name}, {"key", operation.key}, {"count", operation.count}};
+  for (const auto& [name, hash] : operation.inputs)
+    out["inputs"].push_back(
+        {{"name", name}, {"hash", hash}, {"varies", std::ranges::count(operation.varying, name) > 0}});
+  write_flag(out, "identified", operation.is_identified);
+  return out;
+}
+
 journal_update update_from_json(const json& value) {
   if (value == "keep" || value == "end")
     return {value == "keep" ? journal_update::kind::keep : journal_update::kind::end};
@@ -104,6 +131,9 @@ void write_journal_fields(json& into, const turn_request& request) {
   write_flag(into, "begun", request.begun);
   write_flag(into, "moved", request.moved);
   write_flag(into, "checkpoints", request.checkpoints);
+  write_flag(into, "check", request.check);
+  if (!request.key_id.empty())
+    into["key_id"] = request.key_id;
   if (!request.timer_id.empty() && into.contains("timer"))
     into["timer"]["id"] = request.timer_id;
   if (request.cache) {
@@ -131,6 +161,9 @@ void read_journal_fields(json_fields& from, turn_request& request) {
   request.begun = from.find_bool("begun").value_or(false);
   request.moved = from.find_bool("moved").value_or(false);
   request.checkpoints = from.find_bool("checkpoints").value_or(false);
+  request.check = from.find_bool("check").value_or(false);
+  if (const auto* id = from.find_text("key_id"))
+    request.key_id = *id;
   if (const auto* timer = from.find("timer"))
     if (const auto* id = json_fields{*timer, "timer"}.find_text("id"))
       request.timer_id = *id;
@@ -159,13 +192,21 @@ json step_request_to_json(const turn_request& request) {
 
 bool read_step_request(json_fields& from, turn_request& request) {
   request.stop = from.find_bool("stop").value_or(false);
-  const auto step = from.find_number("step", 0, group_members_max - 1);
+  const auto step = from.find_number("step", 0, group_members_max);
   if (request.stop || !step)
     return request.stop;
   request.step = static_cast<std::uint32_t>(*step);
   read_actor_fields(from, request);
   read_journal_fields(from, request);
   return true;
+}
+
+void write_operations(json& into, const turn_result& result) {
+  if (!result.operations)
+    return;
+  auto& out = into["operations"] = json::array();
+  for (const auto& operation : *result.operations)
+    out.push_back(operation_to_json(operation));
 }
 
 void write_journal_fields(json& into, const turn_result& result) {
@@ -206,6 +247,9 @@ void read_journal_fields(json_fields& from, bool failed, turn_result& result) {
   result.needs_journal = from.find_bool("needs_journal").value_or(false) && !failed;
   result.begin = from.find_bool("begin").value_or(false) && !failed;
   result.continued_ms = from.find_number("continued_ms", 0, UINT32_MAX);
+  if (const auto* operations = from.find("operations"))
+    each(operations, "operations",
+         [&out = result.operations.emplace()](const json& item) { out.push_back(operation_from_json(item)); });
   if (const auto* update = from.find("journal"); update && !failed)
     result.journal = update_from_json(*update);
 }

@@ -14,6 +14,8 @@ std::optional<recurrence> read_recurrence(json_fields& from);
 void write_journal_fields(json& into, const turn_request& request);
 void read_journal_fields(json_fields& from, turn_request& request);
 void write_journal_fields(json& into, const turn_result& result);
+/// Also of a result with an error.
+void write_operations(json& into, const turn_result& result);
 void read_journal_fields(json_fields& from, bool failed, turn_result& result);
 
 /// A request that runs or stops a step has no cause, time or state of its own.

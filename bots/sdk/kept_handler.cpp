@@ -63,6 +63,10 @@ turn_result kept_handler::run_turn(const turn_request& request, const outside_wo
 }
 
 std::shared_ptr<step_function> kept_handler::find_step(const turn_request& request, turn_result& instead) {
+  if (request.check) {
+    instead = check_journal();
+    return nullptr;
+  }
   std::exception_ptr failed;
   if (!dialogue_) {
     failed = run();
@@ -80,6 +84,20 @@ std::shared_ptr<step_function> kept_handler::find_step(const turn_request& reque
     instead.rule = {};
   }
   return nullptr;
+}
+
+turn_result kept_handler::check_journal() {
+  const auto failed = run();
+  const bool has_replayed = !failed && !replay_.awaited.empty() && replay_.at + 1 == replay_.past.size();
+  auto out = has_replayed ? turn_result{} : result_of_run(turn_, context_, failed);
+  std::map<std::string, std::uint32_t> counts;
+  for (const auto& wait : replay_.waits)
+    if (wait.step)
+      ++counts[wait.step->name];
+  out.operations.emplace();
+  for (const auto& [name, count] : counts)
+    out.operations->push_back({.name = name, .count = count});
+  return out;
 }
 
 } // namespace signet::bots

@@ -34,6 +34,7 @@ private:
   const turn_request& first_turn();
   void catch_up(const turn_request& request);
   std::exception_ptr run();
+  turn_result check_journal();
 
   turn_request now_;
   outside_world outside_;

@@ -1,7 +1,9 @@
 #include "context_parts.hpp"
+#include "step_rules.hpp"
 
 #include <sodium.h>
 
+#include <algorithm>
 #include <cstring>
 
 namespace signet::bots {
@@ -52,13 +54,28 @@ void append_cause(bytes& to, const turn_request& request) {
   }
 }
 
+/// Empty: the keys of this turn follow from its cause.
+std::string_view key_id_of(const turn_request& request, std::string_view name) {
+  std::string_view ids = request.key_id;
+  if (const auto note = std::ranges::find(request.outside, key_id_note, &outside_call::name);
+      ids.empty() && note != request.outside.end())
+    ids = note->answer;
+  const auto space = ids.find(' ');
+  return space == std::string_view::npos ? ids
+         : name.starts_with(step_sender) ? ids.substr(0, space)
+                                         : ids.substr(space + 1);
+}
+
 } // namespace
 
 std::string repetition_key(const turn_request& request, std::string_view name) {
   bytes what;
   append(what, request.bot.view());
   append(what, request.user.view());
-  append_cause(what, request);
+  if (const auto id = key_id_of(request, name); !id.empty())
+    append(what, as_bytes(id));
+  else
+    append_cause(what, request);
   append(what, as_bytes(name));
   std::array<std::uint8_t, 16> key;
   crypto_generichash(key.data(), key.size(), what.data(), what.size(), nullptr, 0);

@@ -159,6 +159,7 @@ turn_result ask_node(context::parts& parts) {
   result.more_http = std::move(parts.result.more_http);
   result.http_first = parts.result.http_first;
   result.begin = parts.result.begin;
+  result.operations = std::move(parts.result.operations);
   if (result.read) { // for the case that the node finds too many bytes in those rows
     result.rule = {.attempts = 1};
     result.trace = parts.final_trace;
@@ -194,6 +195,12 @@ turn_result lost_dialogue(const context::parts& parts, const std::exception_ptr&
                         course.now.outside);
   result.rule = rule_of(parts);
   return result;
+}
+
+void record_key_id(context::parts& parts) {
+  auto& calls = parts.result.outside;
+  if (!parts.request.key_id.empty() && std::ranges::count(calls, key_id_note, &outside_call::name) == 0)
+    calls.push_back({std::string{key_id_note}, parts.request.key_id});
 }
 
 void warn_about_tells(const context::parts& parts) {
@@ -368,6 +375,7 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
   const auto& request = course.now;
   if (!course.is_now())
     return lacks_attachment(parts) ? ask_for_attachment(parts) : lost_dialogue(parts, failed);
+  record_key_id(parts);
   if (parts.lacks_input() && !parts.final_error)
     return ask_node(parts);
   try {

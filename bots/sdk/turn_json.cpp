@@ -358,6 +358,7 @@ std::string to_line(const turn_result& result, const turn_request& of) {
   if (!result.outside.empty())
     out["outside"] = outside_to_json(result.outside);
   write_actor_fields(out, result);
+  write_operations(out, result);
   if (result.error)
     return out.dump();
   write_journal_fields(out, result);

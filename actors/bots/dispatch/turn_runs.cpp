@@ -5,6 +5,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "actors/bots/scheduler/key_ids.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
@@ -161,6 +162,7 @@ void bot_hosts::dispatch(std::uint64_t host, turn_in_progress what, loaded_conve
   if (!what.inputs)
     load_inputs(context_, queue_, where, what);
   choose_release(context_, where, what);
+  offer_key_id(context_, queue_, what);
   host = prefer_cached_host(host, what);
   if (what.turn.release == hosts_.at(host).release)
     return run(host, std::move(what), where);

@@ -13,7 +13,7 @@ constexpr std::size_t place_digits = 4;
 constexpr char delay_suffix = 'w'; ///< every other key of the node ends in a hexadecimal digit
 static_assert(bots::row_bytes_max + bots::key_bytes_max + 64 < actor_content_bytes_max);
 
-enum class origin_form : std::uint8_t { plain, recurring, traced };
+enum class origin_form : std::uint8_t { plain, recurring, traced, with_period };
 
 std::string place_text(std::size_t number) {
   bytes raw;
@@ -60,6 +60,7 @@ bool add_step(stored_step stored, const journal_owner& owner, journal& to) {
   to.path = entry->path.empty() ? usual_path(*entry, owner.bot, owner.user) : std::move(entry->path);
   if (std::exchange(to.last_number, entry->wait_turn) != entry->wait_turn)
     to.wait = to.length() + 1;
+  to.form = std::holds_alternative<std::string>(entry->request) ? journal_form::text : journal_form::binary;
   const bool lacks_rows = entry->rows_read != stored.rows.size();
   to.steps.push_back({take_request_text(*entry, owner), std::move(entry->awaits), std::move(entry->fingerprint),
                       entry->has_state, lacks_rows, std::move(stored.rows)});
@@ -204,6 +205,10 @@ std::uint64_t find_delay(const bot_turn& turn) {
   return 0;
 }
 
+std::string spent_answers_key(const storage::invocation_row& asking) {
+  return journal_prefix(asking.id) + 'x' + place_text(asking.steps);
+}
+
 std::optional<bytes> find_row(const std::string& key, const row_scan& rows) {
   std::optional<bytes> out;
   rows(key, [&](bot_row_change row) {
@@ -237,7 +242,10 @@ bytes encode_origin(const timer_origin& origin) {
   append_u64(raw, value(origin.set_at));
   append_field(raw, as_bytes(origin.id));
   using enum origin_form;
-  const auto form = origin.repeat ? recurring : origin.trace.origin.is_zero() ? plain : traced;
+  const auto form = origin.period                   ? with_period
+                    : origin.repeat                 ? recurring
+                    : origin.trace.origin.is_zero() ? plain
+                                                    : traced;
   raw.push_back(static_cast<std::uint8_t>(form));
   if (form == traced)
     append_trace(raw, origin.trace);
@@ -247,6 +255,8 @@ bytes encode_origin(const timer_origin& origin) {
     append_field(raw, as_bytes(origin.repeat->zone));
     raw.push_back(origin.is_next_run ? 1 : 0);
   }
+  if (origin.period)
+    append_u64(raw, *origin.period);
   return raw;
 }
 
@@ -255,10 +265,12 @@ timer_origin read_origin(storage::reader& in) {
   const auto form = static_cast<origin_form>(in.u8());
   if (form == origin_form::traced)
     out.trace = read_trace(in);
-  if (form == origin_form::recurring) {
+  if (form == origin_form::recurring || form == origin_form::with_period) {
     out.repeat = {in.u64(), text_field(in), text_field(in)};
     out.is_next_run = in.flag();
   }
+  if (form == origin_form::with_period)
+    out.period = in.u64();
   return out;
 }
 
@@ -276,7 +288,10 @@ std::optional<timer_origin> find_timer_origin(const timer_name& name, wall_ms du
 
 std::string find_timer_id(const timer_name& name, wall_ms due, const row_scan& rows) {
   const auto origin = find_timer_origin(name, due, rows).value_or(timer_origin{});
-  return origin.is_next_run ? extend_path(origin.id, "run at " + to_string(due)) : origin.id;
+  if (!origin.is_next_run)
+    return origin.id;
+  return extend_path(origin.id,
+                     origin.period ? "period " + std::to_string(*origin.period) : "run at " + to_string(due));
 }
 
 std::string extend_path(std::string_view path, std::string_view what) {

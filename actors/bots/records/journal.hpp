@@ -7,6 +7,7 @@
 //   PREFIX STEP m PART     the step, in parts that fit a row. A signal from another person has parts of its own
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //   PREFIX STEP w          the delay of its wait, from feature level 4 on
+//   PREFIX x STEP          how many answers to its question have acted outside without being accepted, from level 5 on
 //
 // A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no
 // log index, so a turn that a restore repeats has the same path.
@@ -37,9 +38,10 @@ struct journal {
   permalink about{};                       ///< the person with whom it is erased
   std::optional<invocation_origin> origin{};
   std::size_t size_bytes = 0;
-  std::uint64_t delay_ms = 0; ///< of the last step
-  std::size_t skipped = 0;    ///< steps that precede `steps` and were not read
-  std::size_t wait = 0;       ///< its length when the last wait began
+  std::uint64_t delay_ms = 0;             ///< of the last step
+  std::size_t skipped = 0;                ///< steps that precede `steps` and were not read
+  std::size_t wait = 0;                   ///< its length when the last wait began
+  journal_form form = journal_form::text; ///< of the last step
   std::size_t length() const { return skipped + steps.size(); }
 };
 /// Reads the steps from `first` up to `invocation.steps`. The origin and the totals need all of them.
@@ -69,6 +71,8 @@ bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& ori
 bot_row_change delay_row(const std::string& prefix, const permalink& about, std::uint64_t delay_ms);
 bool is_delay_key(std::string_view key);
 std::uint64_t find_delay(const bot_turn& turn);
+/// Of the question at which this invocation waits.
+std::string spent_answers_key(const storage::invocation_row& asking);
 /// The value of one row of the node.
 std::optional<bytes> find_row(const std::string& key, const row_scan& rows);
 void append_place(bytes& to, const mail_place& place);
@@ -82,6 +86,8 @@ struct timer_origin {
   std::optional<bots::recurrence> repeat{};
   bool is_next_run = false; ///< the node has set the timer, because the run before it had ended
   trace_context trace{};    ///< that a timer without `repeat` continues, from feature level 4 on
+  /// Of a timer with an interval, from feature level 5 on: the intervals since its first run, including skipped ones.
+  std::optional<std::uint64_t> period{};
 };
 bytes encode_origin(const timer_origin& origin);
 /// The row of a delayed tell continues behind these fields.
@@ -89,7 +95,8 @@ timer_origin read_origin(storage::reader& in);
 bot_row_change timer_origin_row(const bot_timer& timer, const timer_origin& origin);
 std::optional<timer_origin> find_timer_origin(const timer_name& name, wall_ms due, const row_scan& rows);
 
-/// See bots::turn_request. A run of a recurring timer is named by its time, so a restore that loses runs reuses no id.
+/// See bots::turn_request. A run of a recurring timer is named by its period or its time, so a restore that loses runs
+/// reuses no id.
 std::string find_timer_id(const timer_name& name, wall_ms due, const row_scan& rows);
 
 /// `timer_id`: see bots::turn_request.

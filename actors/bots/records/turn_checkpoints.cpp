@@ -24,7 +24,7 @@ void turn_checkpoints::restore(bot_turn& turn, const row_scan& rows) {
     auto checkpoint = row.key.starts_with(prefix) ? storage::decode_checkpoint(row) : std::nullopt;
     if (!checkpoint)
       return false;
-    has_fixed_time_ = true;
+    (checkpoint->is_given_up ? has_dead_letter_handler_acted_ : has_handler_acted_) = true;
     turn.now = checkpoint->now;
     turn.seed = checkpoint->seed;
     if (!SIGNET_BUG("RESULTS_FORGOTTEN"))
@@ -52,11 +52,15 @@ void turn_checkpoints::give_up(bot_turn& turn) {
     attempt.what = bot_turn::outcome::failed;
     pending_rows_ = next_rows(attempt, turn.outside);
   }
-  for (auto& result : std::exchange(of_dead_letter_handler_, {}))
-    if (std::ranges::count(turn.outside, result.name, &bot_outside_call::name) == 0) {
-      recorded_.insert_or_assign(result.name, result.answer);
-      turn.outside.push_back(std::move(result));
-    }
+  erase_recorded(turn.outside);
+  of_handler_ = std::exchange(turn.outside, std::exchange(of_dead_letter_handler_, {}));
+  recorded_.clear();
+  for (const auto& result : turn.outside)
+    recorded_.emplace(result.name, result.answer);
+}
+
+void turn_checkpoints::erase_recorded(std::vector<bot_outside_call>& results) const {
+  std::erase_if(results, [this](const auto& each) { return !is_progress(each) && !is_missing(each); });
 }
 
 /// The progress of a request changes and is removed, so it stays with the failed attempt.
@@ -77,8 +81,8 @@ bool turn_checkpoints::lack_external_results(const bot_turn& turn) const {
 
 std::vector<bot_row_change> turn_checkpoints::next_rows(const bot_turn& turn,
                                                         std::span<const bot_outside_call> results) {
-  has_fixed_time_ = true;
   is_given_up_ = turn.what == bot_turn::outcome::set_aside;
+  (is_given_up_ ? has_dead_letter_handler_acted_ : has_handler_acted_) = true;
   storage::checkpoint_row checkpoint{
       turn.number, rows_, turn.now, turn.seed, is_given_up_, turn.pause, is_given_up_ ? turn.error : ""};
   for (const auto& result : results)
@@ -95,7 +99,10 @@ std::vector<bot_row_change> turn_checkpoints::next_rows(const bot_turn& turn,
 void turn_checkpoints::move_results_to_rows(bot_turn& turn) {
   if (lack_external_results(turn) || !pending_rows_.empty())
     std::ranges::move(next_rows(turn, turn.outside), std::back_inserter(turn.rows));
-  std::erase_if(turn.outside, [this](const auto& each) { return !is_progress(each) && !is_missing(each); });
+  if (of_handler_)
+    turn.outside = *of_handler_;
+  else
+    erase_recorded(turn.outside);
 }
 
 } // namespace signet

@@ -20,14 +20,17 @@ public:
   /// Gives the turn the time, seed and results of its earlier attempts. It is set aside if its dead-letter handler has
   /// begun to act.
   void restore(bot_turn& turn, const row_scan& rows);
-  /// Call it when the turn is set aside. Later results belong to the dead-letter handler, and a retry of the handler
-  /// does not see them. The turn gets those that the dead-letter handler has recorded before.
+  /// Call it when the turn is set aside. Later results belong to the dead-letter handler, and neither of the two
+  /// handlers sees those of the other. The turn gets those that the dead-letter handler has recorded before.
   void give_up(bot_turn& turn);
   std::uint64_t owner() const { return owner_; }
   /// When this attempt started, whatever time the handler sees.
   wall_ms attempt_time() const { return attempt_time_; }
   /// Whether the time of the turn is fixed, and so may be long past.
-  bool has_fixed_time() const { return has_fixed_time_; }
+  bool has_fixed_time() const { return has_handler_acted_ || has_dead_letter_handler_acted_; }
+  /// Whether it may have started an effect or a request, in any attempt or retry.
+  bool has_handler_acted() const { return has_handler_acted_; }
+  bool has_dead_letter_handler_acted() const { return has_dead_letter_handler_acted_; }
   /// Whether the checkpoints so far allow the turn to start an effect or a request.
   bool cover(const bot_turn& turn) const;
   bool lack_external_results(const bot_turn& turn) const;
@@ -39,15 +42,17 @@ public:
 
 private:
   bool is_missing(const bot_outside_call& result) const;
+  void erase_recorded(std::vector<bot_outside_call>& results) const;
 
   std::uint64_t owner_ = 0;
   permalink about_;
   wall_ms attempt_time_{};
   std::uint32_t rows_ = 0; ///< of this turn, without those from before it became a dead letter
-  bool has_fixed_time_ = false, is_given_up_ = false;
+  bool has_handler_acted_ = false, has_dead_letter_handler_acted_ = false, is_given_up_ = false;
   std::map<std::string, bytes> recorded_;
-  std::vector<bot_outside_call> of_dead_letter_handler_; ///< until give_up()
-  std::vector<bot_row_change> pending_rows_;             ///< precede those of the next checkpoint
+  std::vector<bot_outside_call> of_dead_letter_handler_;    ///< until give_up()
+  std::optional<std::vector<bot_outside_call>> of_handler_; ///< from give_up() on: those that no checkpoint holds
+  std::vector<bot_row_change> pending_rows_;                ///< precede those of the next checkpoint
 };
 
 /// Adds results, and replaces those of the same name.

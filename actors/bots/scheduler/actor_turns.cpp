@@ -3,6 +3,7 @@
 #include "actor_rules.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "actors/bots/scheduler/key_ids.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
@@ -148,11 +149,7 @@ public:
     for (auto at = turn_.timers.size(); at-- > 0;)
       if (const auto& timer = turn_.timers[at]; set_later.insert(timer.name.stored()).second && value(timer.due) != 0 &&
                                                 !is_deadline_without_journal(timer.name))
-        turn_.rows
-            .emplace_back(
-                timer_origin_row(timer, {delayed(turn_.now), extend_path(path(), "timer " + timer.name.stored()),
-                                         result_.timers[at].repeat, false, trace_of_timers()}))
-            .about = about({});
+        turn_.rows.emplace_back(timer_origin_row(timer, origin_of(timer, result_.timers[at].repeat))).about = about({});
     return std::nullopt;
   }
 
@@ -218,9 +215,21 @@ private:
 
   const std::string& path() {
     if (path_.empty())
-      path_ = path_of(context_.standing.id, turn_, inputs_.content.what, inputs_.content.timer_id) +
-              (of_.is_given_up() ? " given up" : "");
+      path_ = path_of_turn(context_, of_);
     return path_;
+  }
+
+  timer_origin origin_of(const bot_timer& timer, const std::optional<bots::recurrence>& repeat) {
+    timer_origin out{delayed(turn_.now), extend_path(path(), "timer " + timer.name.stored()), repeat, false,
+                     trace_of_timers()};
+    if (!repeat || form() == journal_form::text)
+      return out;
+    // A restore can repeat this turn later. The runs of an interval then move with it, and those of a cron rule do not.
+    if (repeat->every_ms > 0)
+      out.period = 0;
+    else
+      out.id = extend_path(out.id, "first run at " + to_string(timer.due));
+    return out;
   }
 
   void complete(const bots::actor_mail& mail, mail_head& head, mail_content& content) {
@@ -325,7 +334,8 @@ private:
                                     .size_bytes = size_bytes,
                                     .delay_ms = delay_ms_,
                                     .skipped = before.length(),
-                                    .wait = continues ? before.wait : before.length() + 1};
+                                    .wait = continues ? before.wait : before.length() + 1,
+                                    .form = form()};
     if (came != nullptr)
       add_origin(*came);
     const auto signal_about = is_tell_or_call(turn_.cause) && sender != after.about ? sender : permalink{};
@@ -502,6 +512,7 @@ std::optional<result_refusal> take_result(scheduler_context& context, conversati
     writer.add_rows();
     if (auto excess = writer.add_journal())
       return result_refusal{*excess, true};
+    count_spent_answer(context, *queue.find(turn.user), of.checkpoints, turn);
     if (turn.span && !turn.marks.keeps_wait)
       turn.span->wait = wait_after(result);
   }

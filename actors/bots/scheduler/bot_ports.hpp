@@ -225,6 +225,7 @@ struct run_bot_turn {
   bool may_have_acted = false;  ///< in an earlier run; `marks.begun` says whether this run may act
   std::vector<bots::http_wanted> sent{};
   std::optional<bots::handler_cache_order> cache{};
+  std::string key_id{};
 };
 /// Runs a step in a host on this node, with the same events as a turn, or stops one. The request lacks only the settings.
 struct run_bot_step { std::uint64_t host = 0; bots::turn_request request; };

@@ -33,8 +33,11 @@ void set_next_run(scheduler_context& context, conversation_queue& queue, bot_tur
   auto content = context.reads.content_of(turn.user, cause, false);
   const auto& timer = turn.timers.emplace_back(
       bot_timer{cause.timer, due, std::move(std::get<bots::timer_fired>(content.what).payload)});
-  turn.rows.emplace_back(timer_origin_row(timer, {after, origin->id, origin->repeat, true})).about =
-      actor.empty() ? turn.user : permalink{};
+  timer_origin next{after, origin->id, origin->repeat, true};
+  if (origin->period)
+    next.period =
+        *origin->period + std::max<std::uint64_t>((value(due) - value(cause.due)) / origin->repeat->every_ms, 1);
+  turn.rows.emplace_back(timer_origin_row(timer, next)).about = actor.empty() ? turn.user : permalink{};
 }
 
 bool is_next_run(const bot_turn& turn, const bot_timer& timer) {

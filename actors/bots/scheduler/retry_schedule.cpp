@@ -3,6 +3,7 @@
 #include "actor_rules.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/key_ids.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 
 namespace signet {
@@ -27,6 +28,7 @@ bool retry_schedule::record_failure(loaded_conversation& where, turn_in_progress
       report.event = "dead_letter";
       turn.what = bot_turn::outcome::set_aside;
       turn.trace = report.trace;
+      count_spent_answer(context_, where, what.checkpoints, turn);
       what.checkpoints.give_up(turn);
       turn.pause = rule.pause.value_or(program.pause_on_dead_letter);
       if (where.party.awaited && interrupts_wait(turn.cause))

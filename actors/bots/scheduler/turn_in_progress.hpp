@@ -31,6 +31,7 @@ struct turn_in_progress {
   bool is_from_cache = false;                  ///< the last run was not given its journal
   /// Of a turn that continues a step: that step, if its timer can serve another one like it.
   std::optional<bots::step_wanted> repeatable_step{};
+  std::string key_id{}; ///< see offer_key_id
   bool may_act() const {
     return turn.marks.resumes && SIGNET_BUG("CAUSE_UNPINNED") ? turn.marks.begun : checkpoints.cover(turn);
   }

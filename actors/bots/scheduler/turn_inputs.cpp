@@ -268,7 +268,8 @@ run_bot_turn order_for(const loaded_conversation& where, const turn_in_progress&
           .marks = marks,
           .content = what.inputs->content,
           .has_checkpoints = marks.begun,
-          .may_have_acted = where.party.work.begun.has_value()};
+          .may_have_acted = where.party.work.begun.has_value(),
+          .key_id = what.key_id};
 }
 
 } // namespace signet

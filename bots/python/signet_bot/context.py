@@ -252,6 +252,8 @@ class Context:
             raise Error('c.run takes a name and a function, as in c.run("charge", lambda key: charge(order, key))')
         check_takes_key(function)
         policy, place = _make_policy(timeout_ms, attempts, retry_ms), place_of_caller()
+        if self._execution.observe_step:
+            self._execution.observe_step(name, function)
         bound, variables = bind_variables(function)
         return Call(self._execution, Member(step=StepFunction(name, bound, variables, policy, place)), place)
 

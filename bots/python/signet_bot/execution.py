@@ -39,6 +39,8 @@ class Execution:
         self.failure: str | None = asked.get("given_up")
         #: One for each step that is running.
         self.progress_senders: list[Callable[[str], None]] = []
+        #: Only while the node checks a journal: is given the name and the function of each step.
+        self.observe_step: Callable[[str, Callable[[str], Any]], None] | None = None
         self._answered_in: Turn | None = None
         self.take_request(asked)
 

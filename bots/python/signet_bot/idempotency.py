@@ -3,13 +3,25 @@ from __future__ import annotations
 
 import hashlib
 
-from .protocol import Json
+from .protocol import STEP_SENDER, Json
+
+#: Records the field key_id with its turn, so that later attempts and releases use the same keys.
+KEY_ID_NOTE = "signet:key"
 
 
 def idempotency_key(request: Json, name: str) -> str:
     """`request` is the turn in which the operation starts."""
-    source = bytes.fromhex(request["bot"] + request["user"]) + _identify_cause(request) + name.encode()
+    origin = _find_key_id(request, name).encode() or _identify_cause(request)
+    source = bytes.fromhex(request["bot"] + request["user"]) + origin + name.encode()
     return hashlib.blake2b(source, digest_size=16).hexdigest()
+
+
+def _find_key_id(request: Json, name: str) -> str:
+    ids: str = request.get("key_id", "")
+    for each in request.get("outside", ()):
+        if each["name"] == KEY_ID_NOTE:
+            ids = ids or each["answer"]
+    return ids.split(" ")[0 if name.startswith(STEP_SENDER) else -1]
 
 
 def _identify_cause(request: Json) -> bytes:

@@ -63,7 +63,9 @@ class Invocation:
         self._has_refused = self._has_returned_value = False
 
     def __del__(self) -> None:
-        self.discard()
+        # The garbage collector may interrupt ContextVar.set, which crashes if its context is changed meanwhile.
+        if self._running is not None:
+            contextvars.Context().run(self.discard)
 
     def take_request(self, request: Json) -> None:
         """For a cached copy."""
@@ -86,10 +88,14 @@ class Invocation:
         self.has_altered_context |= of_context
         self.step_that_assigned = self.step_that_assigned or assigning_step
 
+    def replay(self, past: list[Json]) -> None:
+        """Raises unless the handler waits after these turns, as it did then."""
+        self._enter(self._replay, past)
+
     def find_step(self, past: list[Json], index: int) -> Member:
         """Replays more turns, and returns a member of the wait in which they end."""
         if past:
-            self._enter(self._replay, past)
+            self.replay(past)
         suspension = self.execution.waits.suspension
         assert suspension
         if index >= len(suspension.members) or not suspension.members[index].step:

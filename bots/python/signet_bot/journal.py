@@ -5,7 +5,7 @@ import json
 
 from . import limits
 from .errors import Error
-from .idempotency import idempotency_key
+from .idempotency import KEY_ID_NOTE, idempotency_key
 from .protocol import STEP_SENDER, Json, content_size, read_bytes, text_size
 
 SDK_PREFIX = "signet:"
@@ -48,6 +48,8 @@ class Journal:
         #: The method, URL and body of each request.
         self.requests: list[list[object]] = []
         self._steps: dict[int, Entry] = {}
+        if "key_id" in request:
+            self.add_notes([{"name": KEY_ID_NOTE, "answer": request["key_id"]}])
 
     def find(self, name: str) -> Entry:
         return Entry(self._request, name, self._results.get(name))

@@ -42,6 +42,8 @@ def run_effect(execution: Execution, name: str, call: Callable[[str], Any]) -> A
         if not turn.is_live:
             raise Lacking()
         execution.check_moved_turn()
+        if "check" in turn.request:
+            turn.ask_node(begin=True, operations=[{"name": name, "key": entry.key()}])
         if not turn.request.get("begun"):
             turn.ask_node(begin=True)
         _record(execution, entry, _call_effect(turn, entry, call))

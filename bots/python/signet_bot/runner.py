@@ -41,7 +41,10 @@ class Runner:
 
     def prepare_step(self, request: Json) -> Attempt | Json:
         """Replays the handler up to the step. If that fails, it returns the result."""
-        if not (handlers := self._find_handlers(request)):
+        handlers = self._find_handlers(request)
+        if "check" in request:
+            return _check_journal(handlers, request) if handlers else {**_missing_kind(request), "operations": []}
+        if not handlers:
             return _missing_kind(request)
         past = read_past_turns(request)
         slot, cached = self._take_cached(request)
@@ -235,6 +238,21 @@ def _replay_to_step(invocation: Invocation, past: list[Json], request: Json) -> 
         return Attempt(invocation, invocation.find_step(past, request["step"]), request)
     except (Exception, Lacking, Refused) as why:
         return _describe_stopped_replay(invocation, past, describe(why))
+
+
+def _check_journal(handlers: Handlers, request: Json) -> Json:
+    from .step_inputs import StepInputs  # most processes do not need to pay for its imports
+
+    past, inputs = read_past_turns(request), StepInputs()
+    invocation = _start(handlers, past, request, False)
+    invocation.execution.observe_step = inputs.add
+    try:
+        Run(request).perform(invocation.replay, past)
+        out = {"operations": inputs.describe()}
+    except (Exception, Lacking, Refused) as why:
+        out = {**_describe_stopped_replay(invocation, past, describe(why)), "operations": []}
+    invocation.discard()
+    return out
 
 
 def _describe_stopped_replay(invocation: Invocation, past: list[Json], failure: Json) -> Json:

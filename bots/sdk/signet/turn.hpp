@@ -61,6 +61,9 @@ inline constexpr std::string_view file_url = "signet:file/", object_url = "signe
 /// The request by which a handler runs a query of an actor: docs/reference/bot-protocol/actors.md.
 inline constexpr std::string_view query_url = "signet:query/";
 
+/// The outside call whose answer is turn_request::key_id. If that has two words, steps use the first, and effects and requests the second.
+inline constexpr std::string_view key_id_note = "signet:key";
+
 /// Which version of an object a message carries. Number 0: none.
 struct version_mark {
   permalink object{};
@@ -263,6 +266,10 @@ struct turn_request {
   bool stop = false;                      ///< this is no turn and has no result: the step with this id is to stop
   /// With `step`: the turn that its outcome causes, which the program may run at once. See continuation_of().
   std::shared_ptr<const turn_request> then{};
+  /// Replaces the cause in idempotency keys, if the program records it in `outside` as key_id_note.
+  std::string key_id{};
+  /// The result is discarded, and is to have `operations`. With `step`, only the journal is replayed.
+  bool check = false;
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -293,6 +300,17 @@ struct timer_change {
   bool operator==(const timer_change&) const = default;
 };
 
+/// For turn_request::check: all steps of one name in the journal, or the effect with which the turn asks to `begin`.
+struct checked_operation {
+  std::string name;
+  std::string key{};                   ///< of an effect
+  std::uint32_t count = 1;             ///< of steps
+  text_map inputs{};                   ///< for each variable that the steps capture, a hash of all its values in order
+  std::vector<std::string> varying{};  ///< those of `inputs` in which the steps differ
+  bool is_identified = false;          ///< the steps differ in nothing else
+  bool operator==(const checked_operation&) const = default;
+};
+
 struct turn_result {
   std::uint64_t id = 0;  ///< of the request
   /// Why the handler failed; then nothing else counts but `outside` and `trace`. One line, for the operator: no message
@@ -318,6 +336,7 @@ struct turn_result {
   bool needs_journal = false;            ///< the program lacks the cached handler; nothing else counts
   /// Of a step: the program now runs turn_request::then, at that turn's time plus this. Its result follows.
   std::optional<std::uint64_t> continued_ms{};
+  std::optional<std::vector<checked_operation>> operations{};  ///< see turn_request::check
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.

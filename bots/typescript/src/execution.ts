@@ -66,6 +66,8 @@ export class Execution {
   turnsSeen = 1
   readonly unawaited = new Set<object>()
   readonly runningSteps = new Set<Diagnostics | undefined>()
+  /** Only while the node checks a journal: the number of steps of each name. */
+  readonly stepCounts = new Map<string, number>()
   readonly earlierStates = new EarlierStates()
   readonly settings = new RecordedSettings()
 
@@ -357,6 +359,7 @@ export class Execution {
   async #follow(plan: Plan): Promise<unknown> {
     this.#isWaiting = false
     if (plan.mode === 'all' && plan.members.length === 0) return []
+    if (this.now.check) this.#countSteps(plan)
     const group = new Group(plan, this.step.request)
     this.step.changes.addMail(...group.start())
     if (group.needsRecordedSettings) this.settings.startRecording()
@@ -380,6 +383,10 @@ export class Execution {
     this.step.setCancels(group.close())
     if (this.step.request.message) this.cause = this.step.request
     return this.#failedWaits.watch(plan.members, () => group.result())
+  }
+
+  #countSteps({ members }: Plan): void {
+    for (const { step } of members) if (step) this.stepCounts.set(step.name, (this.stepCounts.get(step.name) ?? 0) + 1)
   }
 
   #suspend(plan: Plan, journal: Suspension): Promise<void> {

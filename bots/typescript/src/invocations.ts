@@ -37,6 +37,7 @@ export class Invocations {
 
   /** The steps of one handler are prepared in order, because each one may rely on the replay for the one before. */
   async step(kind: Kind, request: TurnRequest, signal: AbortSignal): Promise<TurnResult> {
+    if (request.check) return this.#checkJournal(kind, request)
     const key = request.cache?.key
     const prepare = () => this.#prepareStep(kind, request)
     const preparation = this.#preparations.get(key)?.then(prepare, prepare) ?? prepare()
@@ -54,6 +55,12 @@ export class Invocations {
     const from = cache.from + journal.length
     const isIdle = this.#cache.peek(cache.key, from)?.execution.runningSteps.size === 0
     return isIdle ? { key: cache.key, from, drop: [] } : undefined
+  }
+
+  async #checkJournal(kind: Kind, request: TurnRequest): Promise<TurnResult> {
+    const { execution, outcome } = (await this.#advance(kind, request)) as Invocation
+    const operations = [...execution.stepCounts].map(([name, count]) => ({ name, count }))
+    return outcome.kind === 'suspended' ? { operations } : { ...resultOfTurn(execution, outcome, {}), operations }
   }
 
   async #prepareStep(

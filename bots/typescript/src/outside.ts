@@ -5,7 +5,15 @@ import type { Effect, Execution } from './execution.js'
 import { encodeKey, type Key } from './keys.js'
 import { LIMITS, checkLimit } from './limits.js'
 import { checkOptions } from './options.js'
-import { WAITS_MAX, isInternal, type Recorded, type TurnRequest, type WantedRequest } from './protocol.js'
+import {
+  KEY_ID_RECORD,
+  STEP_SENDER,
+  WAITS_MAX,
+  isInternal,
+  type Recorded,
+  type TurnRequest,
+  type WantedRequest
+} from './protocol.js'
 import type { Step } from './step.js'
 import { toJson, toMilliseconds } from './values.js'
 
@@ -40,8 +48,9 @@ export async function effect<T>(execution: Execution, wanted: Effect<T>) {
   if (!recorded) checkRecordedCalls(execution)
   claimName(execution, name)
   if (recorded) return decodeResult(recorded) as T
-  if (execution.replayed || !step.request.begun) execution.demand({ begin: true })
   const key = idempotencyKey(step.request, name)
+  if (step.request.check) execution.demand({ begin: true, operations: [{ name, key }] })
+  if (execution.replayed || !step.request.begun) execution.demand({ begin: true })
   await execution.runEffect(wanted, key, (result) => addRecord(step, writeRecorded(name, encodeResult(result))))
   return decodeResult(step.findRecorded(name) as Recorded) as T
 }
@@ -131,10 +140,13 @@ function claimName({ step }: Execution, name: string): void {
 }
 
 /** The key depends on the cause and not on the attempt, so it is the same after a crash, a retry and a restore. */
-export function idempotencyKey({ bot, user, number, message, timer, sealed, mail }: TurnRequest, name: string): string {
+export function idempotencyKey(request: TurnRequest, name: string): string {
+  const { bot, user, number, message, timer, sealed, mail, key_id, outside } = request
+  const ids = key_id ?? outside?.find((each) => each.name === KEY_ID_RECORD)?.answer
+  const id = ids?.split(' ').at(name.startsWith(STEP_SENDER) ? 0 : -1)
   const ofTimer = timer && (timer.id ?? [timer.name, timer.due_ms])
   const cause = message?.link ?? ofTimer ?? (sealed && ['sealed', sealed.message]) ?? mail?.id ?? number
-  return sha256(JSON.stringify([bot, user, cause, name])).slice(0, 32)
+  return sha256(JSON.stringify([bot, user, id ?? cause, name])).slice(0, 32)
 }
 
 function parseResponse(recorded: Buffer): HttpResponse {

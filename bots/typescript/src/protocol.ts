@@ -142,6 +142,19 @@ export interface TurnRequest extends Cause {
   stop?: boolean
   /** With `step`: the turn that its outcome will cause. */
   then?: TurnRequest
+  /** Replaces the cause in idempotency keys, and must then be recorded as KEY_ID_RECORD. */
+  key_id?: string
+  /** The result is discarded, and is to have `operations`. With `step`, only the journal is replayed. */
+  check?: boolean
+}
+
+export const KEY_ID_RECORD = 'signet:key'
+
+/** All steps of one name in the journal, or the effect with which a turn asks to begin. */
+export interface CheckedOperation {
+  name: string
+  key?: string
+  count?: number
 }
 
 export interface Outgoing extends Content {
@@ -211,6 +224,7 @@ export interface Demand {
   http?: WantedRequest | WantedRequest[]
   http_first?: boolean
   begin?: boolean
+  operations?: CheckedOperation[]
 }
 
 export interface TurnResult extends Demand {

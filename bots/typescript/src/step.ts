@@ -1,6 +1,6 @@
 import { seededRandom } from './bytes.js'
 import { Changes } from './changes.js'
-import type { Mail, Recorded, TurnRequest } from './protocol.js'
+import { KEY_ID_RECORD, type Mail, type Recorded, type TurnRequest } from './protocol.js'
 import { TurnValues } from './turn-values.js'
 import { toStoredJson } from './values.js'
 
@@ -26,6 +26,8 @@ export class Step {
     readonly stateBefore = JSON.stringify(request.state ?? null)
   ) {
     this.outside = [...(request.outside ?? [])]
+    if (request.key_id && !this.findRecorded(KEY_ID_RECORD))
+      this.outside.push({ name: KEY_ID_RECORD, answer: request.key_id })
     this.random = seededRandom(request.seed)
   }
 

@@ -14,6 +14,7 @@ from tests.system.bots.conformance.scenario import (
     SAY,
     SEND,
     Scenario,
+    refusal,
 )
 
 ABORTED = "an operator cancelled this turn"
@@ -56,6 +57,21 @@ class CheckpointRules(Scenario):
         self.retry_on_repaired_release()
         self.gets("made by 2made by 1")
         self.assertEqual(len(self.requests("ok")), 1)
+
+    def test_the_dead_letter_handler_shares_no_key_or_result_with_the_handler(self):
+        alert = json.dumps([["http", "pay", "PUT", "ok", "bug"], SAY])
+        self.says(PAY, ["fail", alert])
+        self.letter("bug")
+        self.assertEqual([method for method, _, _ in self.requests("ok")], ["POST", "PUT"])
+        self.assertEqual(len({key for _, _, key in self.requests("ok")}), 2)
+
+    def test_each_answer_to_a_question_has_its_own_keys(self):
+        self.says(["ask"], PAY, ["refuse", "no"])
+        self.gets("Text?")
+        for _ in range(3):
+            self.env.send("alice", "yes", "text")
+            self.gets(refusal("no"))
+        self.assertEqual(len(set(self.requests("ok"))), 3)
 
     def test_a_request_that_differs_between_runs_fails_without_a_repeat(self):
         self.fails("the request differs from the one that was sent", ["catch", ["unstable_http"]], GATE)
