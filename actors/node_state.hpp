@@ -11,6 +11,7 @@
 #include "actors/admin/space_reclaimer.hpp"
 #include "actors/bots/bots.hpp"
 #include "actors/bots/hosting/release_loader.hpp"
+#include "actors/bots/hosting/replay_hosts.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/files/files.hpp"
 #include "actors/healing/store_watch.hpp"
@@ -53,6 +54,7 @@ struct node::state {
   console_links links;
   program_uploads uploads;
   release_loader loader{[this] { return services_of_bots(); }};
+  replay_hosts replays{[this] { return services_of_bots(); }};
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> sessions = std::make_shared<session_counts>();
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
@@ -92,7 +94,7 @@ struct node::state {
   running_node running() {
     return {settings, cluster,     *key,    store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
             readers,  growth,      *live,   stopping,       *system, root,   services, *files,      *restored,
-            *queries, bot_runners, backups, *barrier,       links,   *push,  uploads,  loader};
+            *queries, bot_runners, backups, *barrier,       links,   *push,  uploads,  loader,      replays};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

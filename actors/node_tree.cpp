@@ -121,6 +121,7 @@ child_specs node::state::jobs() {
   every_second("reader-watch", [this] { readers.poll(store->store(), clock->steady()); });
   every_second("deploy-expiry", [this] {
     loader.expire(clock->steady());
+    replays.expire(clock->steady());
     uploads.expire(clock->steady());
   });
   if (!settings.backup.location.empty())

@@ -3,10 +3,12 @@
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_queries.hpp"
 #include "actors/admin/program_uploads.hpp"
+#include "actors/admin/release_check.hpp"
 #include "actors/admin/timer_display.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/bots/dispatch/rendezvous.hpp"
 #include "actors/bots/hosting/release_loader.hpp"
+#include "actors/bots/hosting/replay_hosts.hpp"
 #include "actors/replica/propose_and_wait.hpp"
 #include "actors/requests/client_access.hpp"
 #include "messages/admin/dispatcher.hpp"
@@ -255,9 +257,56 @@ private:
     const auto letter = what == kind::retry ? storage::find_dead_letter(txn_, who_, given.number) : std::nullopt;
     if (const auto why = letter ? find_retry_error(*route_.store, who_, {given.number, *letter}) : std::nullopt)
       return fail(ec::configuration, "dead letter " + std::to_string(given.number) + " cannot be retried: " + *why);
+    if (const auto checked = letter && !asked.force ? check_retry({given.number, *letter}) : status{}; !checked)
+      return tl::make_unexpected(checked.error());
     return propose(bot_ordered_entry(given), given.number != 0      ? "dead letter " + std::to_string(given.number)
                                              : given.user.is_zero() ? "the bot"
                                                                     : "this user");
+  }
+
+  template <class Check>
+  status check_release(log_index target, const Check& check) {
+    const auto run = [&](log_index release, bots::turn_request request) {
+      return route_.replays->run(who_, release, std::move(request), bots_timeout);
+    };
+    auto out = check(release_check{*route_.store, who_, target, run});
+    if (out || out.error().code != ec::behind)
+      route_.replays->forget_results(who_);
+    return out;
+  }
+
+  status check_retry(const storage::dead_letter_found& letter) {
+    const auto target = storage::find_bot(txn_, who_)->release;
+    auto out = check_release(target, [&](const release_check& with) { return with.check_retry(letter); });
+    if (out || out.error().code == ec::behind)
+      return out;
+    return fail_explained(ec::version_conflict, "dead letter " + std::to_string(letter.number) +
+                                                    " cannot be retried on release " + to_string(target) + ": " +
+                                                    out.error().context + "; " + std::string{api::advice_for_mismatch});
+  }
+
+  /// Moves as many as it can check within the time of one request.
+  status move_checked(const std::set<permalink>& users, bot_order_given order, api::moved_invocations& out) {
+    const auto deadline = std::chrono::steady_clock::now() + bots_timeout;
+    for (const auto& user : users) {
+      if (out.after && std::chrono::steady_clock::now() > deadline)
+        return {};
+      auto checked =
+          check_release(log_index{out.release}, [&](const release_check& with) { return with.check_move(user); });
+      if (!checked && checked.error().code == ec::behind)
+        return out.after ? status{} : checked;
+      order.user = user;
+      if (!checked)
+        out.refused.push_back(
+            {name_as_actor(storage::find_actor_name(txn_, who_, user), user), checked.error().context});
+      else if (const auto done = propose(bot_ordered_entry(order), "this invocation has ended"))
+        ++out.moved;
+      else if (done.error().code != ec::not_found)
+        return tl::make_unexpected(done.error());
+      out.after = user.hex();
+    }
+    out.after.reset();
+    return {};
   }
 
   result<api::moved_invocations> move(const api::move_request& asked) {
@@ -266,15 +315,21 @@ private:
     const auto row = storage::find_release(txn_, who_, target);
     if (!row)
       return fail(ec::not_found, "there is no release " + to_string(target) + releases);
-    const auto count = count_movable(txn_, who_, id<permalink>(asked.user), log_index{asked.from}, target);
-    if (count == 0)
+    auto users = find_movable(txn_, who_, id<permalink>(asked.user), log_index{asked.from}, target);
+    if (users.empty() && asked.after.empty())
       return fail(ec::not_found,
                   "no such invocation is pinned to another release than " + to_string(target) + releases);
     const bot_order_given order{who_, bot_order_given::kind::move, value(target), id<permalink>(asked.user),
                                 asked.from};
-    return once_loaded({name_, row->program, row->manifest},
-                       [&] { return propose(bot_ordered_entry(order), "these invocations have ended"); })
-        .map([&](const auto&) { return api::moved_invocations{.moved = count, .release = value(target)}; });
+    users.erase(users.begin(), users.upper_bound(id<permalink>(asked.after)));
+    api::moved_invocations out{.moved = asked.force ? users.size() : 0, .release = value(target)};
+    const auto move_all = [&]() -> result<api::applied> {
+      if (asked.force)
+        return propose(bot_ordered_entry(order), "these invocations have ended");
+      return move_checked(users, order, out).map([] { return api::applied{}; });
+    };
+    const auto done = asked.after.empty() ? once_loaded({name_, row->program, row->manifest}, move_all) : move_all();
+    return done.map([&](const auto&) { return out; });
   }
 
   result<api::applied> cancel(const api::control_request& asked) {

@@ -27,6 +27,7 @@ struct bots_route {
   /// Only answer() needs these.
   class program_uploads* uploads = nullptr;
   class release_loader* loader = nullptr;
+  class replay_hosts* replays = nullptr;
   class clock_source* clock = nullptr;
 
   /// configuration: a request that makes no sense; not_found; what apply or the replica say.

@@ -7,7 +7,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 
-#include <set>
+#include <algorithm>
 
 namespace signet {
 namespace {
@@ -45,12 +45,13 @@ void show_pins(const storage::read_txn& txn, const permalink& bot, std::vector<a
   }
 }
 
-std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user, log_index from,
-                          log_index target) {
-  std::size_t out = 0;
+std::set<permalink> find_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                                 log_index from, log_index target) {
+  std::set<permalink> out;
   for (const auto& [release, users] : storage::read_pins(txn, bot))
     if (release != target && (value(from) == 0 || release == from))
-      out += user.is_zero() ? users.size() : static_cast<std::size_t>(std::ranges::count(users, user));
+      std::ranges::copy_if(users, std::inserter(out, out.end()),
+                           [&](const permalink& each) { return user.is_zero() || each == user; });
   return out;
 }
 

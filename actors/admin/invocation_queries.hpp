@@ -4,13 +4,15 @@
 #include "messages/admin/bots.hpp"
 #include "storage/views/read.hpp"
 
+#include <set>
+
 namespace signet {
 
 /// Adds "pinned", a number, and "pinned_actors", the first names, to each of these releases.
 void show_pins(const storage::read_txn& txn, const permalink& bot, std::vector<admin::bots::release_entry>& releases);
-/// How many invocations a move to `target` would move. Zero `user` and `from` stand for all.
-std::size_t count_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user, log_index from,
-                          log_index target);
+/// The actors whose invocations a move to `target` would move. Zero `user` and `from` stand for all.
+std::set<permalink> find_movable(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                                 log_index from, log_index target);
 /// Adds "invocation" to a conversation that is suspended or has begun a turn.
 void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user,
                      admin::bots::conversation_state& conversation);

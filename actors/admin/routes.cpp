@@ -33,8 +33,8 @@ result<std::string> handle_bots(const running_node& at, const std::string& body)
   const auto handle = caf::actor_cast<replica_actor>(at.child("replica"));
   if (!handle)
     return fail(ec::internal, "the replica is not running; check the node's log");
-  return bots_route{&at.system,  &at.store,   handle,      at.settings.keys(), at.child("bots"),
-                    &at.trusted, &at.queries, &at.uploads, &at.loader,         &at.clock}
+  return bots_route{&at.system,  &at.store,   handle,     at.settings.keys(), at.child("bots"), &at.trusted,
+                    &at.queries, &at.uploads, &at.loader, &at.replays,        &at.clock}
       .answer(body);
 }
 

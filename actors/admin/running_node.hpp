@@ -25,6 +25,7 @@ class query_service_handle;
 class read_barrier;
 class reader_watch;
 class release_loader;
+class replay_hosts;
 class restore_gate;
 class store_watch;
 
@@ -58,6 +59,7 @@ struct running_node {
   const push_service& push;
   program_uploads& uploads;
   release_loader& loader;
+  replay_hosts& replays;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

@@ -180,7 +180,9 @@ void world::settle() { environment_->command("settle"); }
 
 void world::crash_everything() { environment_->command("crash"); }
 void world::deploys(const bots::program& next, std::string_view in_place_of) { environment_->deploy(environment_->bot(in_place_of), next); }
-void world::moves(std::string_view bot) { environment_->command("move", {{"bot", environment_->bot(bot).name}}); }
+void world::moves(std::string_view bot, release_options options) {
+  environment_->command("move", {{"bot", environment_->bot(bot).name}, {"force", options.force}});
+}
 void world::erases(const person& who) { environment_->command("erase", {{"person", who.name()}}); }
 
 std::string world::query(std::string_view name, std::string_view kind, const bots::typed_key& key, std::string_view text) {
@@ -245,7 +247,9 @@ std::vector<dead_letter> world::dead_letters() {
   std::ranges::stable_sort(out, {}, [&](const dead_letter& each) { return &environment_->bot(each.bot); });
   return out;
 }
-void world::retry(std::uint64_t letter, std::string_view bot) { environment_->command("retry", {{"letter", letter}, {"bot", environment_->bot(bot).name}}); }
+void world::retry(std::uint64_t letter, std::string_view bot, release_options options) {
+  environment_->command("retry", {{"letter", letter}, {"bot", environment_->bot(bot).name}, {"force", options.force}});
+}
 void world::drop(std::uint64_t letter, std::string_view bot) { environment_->command("drop", {{"letter", letter}, {"bot", environment_->bot(bot).name}}); }
 
 void world::check_replay() { environment_->command("check_replay", {{"with_results", true}}); }

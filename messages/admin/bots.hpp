@@ -55,7 +55,8 @@ struct configure_request {
 struct control_request {
   std::string bot{}, user{};
   std::uint64_t letter{};
-  SIGNET_JSON_FIELDS(bot, user, letter)
+  bool force = false; ///< of a retry: without a check of the release
+  SIGNET_JSON_FIELDS(bot, user, letter, force)
 };
 
 /// `invocation` is the id that the route /invocations has shown.
@@ -69,7 +70,9 @@ struct kill_request {
 struct move_request {
   std::string bot{}, user{};
   std::uint64_t index{}, from{};
-  SIGNET_JSON_FIELDS(bot, user, index, from)
+  bool force = false;  ///< without a check of the release
+  std::string after{}; ///< of the previous answer
+  SIGNET_JSON_FIELDS(bot, user, index, from, force, after)
 };
 
 /// `actor` is KIND/KEY, or user/PERMALINK for a conversation.
@@ -264,9 +267,20 @@ struct stored_counts {
   SIGNET_JSON_FIELDS(messages, mail, timers, invocations, dead_letters, states, rows, settings, releases)
 };
 
+/// Follows the reason why a move or a retry is refused.
+inline constexpr std::string_view advice_for_mismatch =
+    "deploy a release that matches; or check that no operation would be repeated or skipped, and add --force";
+
+struct refused_move {
+  std::string actor{}, reason{};
+  SIGNET_JSON_FIELDS(actor, reason)
+};
+
 struct moved_invocations {
   std::uint64_t moved{}, release{};
-  SIGNET_JSON_FIELDS(moved, release)
+  std::vector<refused_move> refused{};
+  std::optional<std::string> after{}; ///< for the next request, if there are more invocations to check
+  SIGNET_JSON_FIELDS(moved, release, refused, after)
 };
 
 /// It has the reply and its type, or the sentence with which the handler has refused, or why the handler has failed.
@@ -310,7 +324,8 @@ inline constexpr endpoint<bot_request, applied> remove{path, "remove"};
 using control_endpoint = endpoint<control_request, applied>;
 /// Without `user`, these apply to the whole bot.
 inline constexpr control_endpoint pause{path, "pause"}, resume{path, "resume"};
-/// These need `letter`.
+/// These need `letter`. A retry on other code first replays it. version_conflict: it is not shown to match. behind:
+/// repeat the request.
 inline constexpr control_endpoint retry{path, "retry"}, drop{path, "drop"};
 /// Requests the cancellation of the invocation that is suspended in the conversation or actor `user`.
 inline constexpr control_endpoint cancel{path, "cancel"};

@@ -65,8 +65,9 @@ class World:
         shown = "letter", "bot", "actor", "error", "trace"
         return [{name: each[name] for name in shown} for each in self._command("dead_letters")]
 
-    def retry(self, letter: int) -> None:
-        self._command("retry", letter=letter)
+    def retry(self, letter: int, *, force: bool = False) -> None:
+        """Fails where `signet bot retry` refuses the newest release."""
+        self._command("retry", letter=letter, force=force)
 
     def drop(self, letter: int) -> None:
         self._command("drop", letter=letter)
@@ -78,9 +79,9 @@ class World:
         deployed = self._command("deploy", program=self._programs.index(bot), manifest=bot.describe())
         self._permalinks[bot.manifest["name"]] = deployed
 
-    def moves(self, bot: str = "") -> None:
-        """They continue on the newest release instead, as after `signet bot move --all`."""
-        self._command("move", bot=bot or self._first)
+    def moves(self, bot: str = "", *, force: bool = False) -> None:
+        """They continue on the newest release instead, as after `signet bot move --all`. Fails if that refuses one."""
+        self._command("move", bot=bot or self._first, force=force)
 
     def erases(self, person: Person) -> None:
         """As `signet member erase` does, at once: the bots do not finish first."""

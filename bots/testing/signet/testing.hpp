@@ -57,6 +57,10 @@ struct dead_letter {
   std::string trace{};         ///< the message of the exception, if `error` only names its type
 };
 
+struct release_options {
+  bool force = false;  ///< as --force of `signet bot move` and `signet bot retry`
+};
+
 class environment;
 
 /// Somebody in conversation with one bot. Lives as long as its world.
@@ -145,8 +149,8 @@ public:
   /// Another version takes over, between two turns: of the first bot, or of the one that is named. Invocations that have called
   /// an actor or acted outside continue on the version that began them.
   void deploys(const bots::program& next, std::string_view in_place_of = {});
-  /// They continue on the newest version instead, as after `signet bot move --all`.
-  void moves(std::string_view bot = {});
+  /// They continue on the newest version instead, as after `signet bot move --all`. Throws failure if that refuses one.
+  void moves(std::string_view bot = {}, release_options options = {});
   /// As `signet member erase` does, at once: bots do not finish first.
   void erases(const person& who);
 
@@ -193,8 +197,8 @@ public:
 
   /// Lets the bots finish first. Bot by bot, oldest first.
   std::vector<dead_letter> dead_letters();
-  /// Throw failure if there is no such letter.
-  void retry(std::uint64_t letter, std::string_view bot = {});
+  /// Throw failure if there is no such letter, or if `signet bot retry` refuses the newest version.
+  void retry(std::uint64_t letter, std::string_view bot = {}, release_options options = {});
   void drop(std::uint64_t letter, std::string_view bot = {});
 
   /// Runs every turn that counted once more, each with what it was given then. It must bring about the same, byte for byte: a

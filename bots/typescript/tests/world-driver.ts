@@ -47,10 +47,10 @@ const commands: Record<string, (...values: never[]) => unknown> = {
     world.user(who).query(name, undefined, text).catch(describeQueryFailure),
   cancel: (actor: string) => world.cancel(actor),
   letters: async () => (await world.deadLetters()).map(({ letter, actor, error }) => [letter, actor, error]),
-  retry: (letter: number) => world.retry(letter),
+  retry: (letter: number, force?: boolean) => world.retry(letter, { force }),
   drop: (letter: number) => world.drop(letter),
   deploy: (release: 1 | 2) => world.deploys(releases[release]),
-  move: () => world.moves(),
+  move: (force?: boolean) => world.moves(undefined, { force }),
   configure: (name: string, value: string) => (world.config[name] = value),
   wait: (milliseconds: number) => world.advance(milliseconds),
   replay: () => world.checkReplay()

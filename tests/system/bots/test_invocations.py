@@ -30,6 +30,12 @@ def later(c):
     c.send(c.text, c.effect("pay", lambda key: key))
 bot.actor_kind("cell").on("text")(lambda c: None)
 """
+PAYROLL = """
+@bot.on("text")
+async def pay_all(c):
+    for person in PEOPLE:
+        c.reply(await c.run("pay", lambda key: BODY))
+"""
 WAITS = """
 @bot.on("text")
 async def order(c):
@@ -108,6 +114,41 @@ class Invocations(Operating):
         self.order("bot", "resume", "shop")
         self.assertEqual(self.replies(3)[1:], keys)
         self.assertEqual(len(set(keys)), 2)
+
+    def test_a_move_takes_only_the_loops_that_keep_their_order(self):
+        def deploy(people, body):
+            return self.deploy(PAYROLL.replace("PEOPLE", people).replace("BODY", body))["release"]
+
+        first = deploy("c.text.split()", "{'zoe': 'paid zoe'}[person]")
+        self.send("alice", "shop", "zoe ann")
+        self.send("bob", "shop", "zoe zorro")
+        self.assertEqual(self.replies(1) + self.replies(1, "bob"), ["paid zoe"] * 2)
+        deploy("sorted(c.text.split())", "'paid ' + person")
+        refused = self.try_order("bot", "move", "shop", "--all")
+        self.assertEqual(refused.returncode, 1)
+        self.assertRegex(refused.stderr, f'user/{self.permalink_of("alice")} was not moved: .*"pay".*"person"')
+        self.assertEqual(self.replies(2, "bob")[1], "paid zorro")
+        pinned = {each["release"]: each["pinned"] for each in self.order("bot", "releases", "shop")[0]}
+        self.assertEqual(pinned[first], 1)
+        deploy("c.text.split()", "'paid ' + person")
+        self.assertEqual(self.order("bot", "move", "shop", "--all")[0]["moved"], 1)
+        self.assertEqual(self.replies(2), ["paid zoe", "paid ann"])
+
+    def test_a_retry_of_all_letters_leaves_those_that_it_refuses(self):
+        source = "bot.on('text', attempts=1)(lambda c: c.reply(c.effect(NAME, lambda key: BODY)))"
+        self.deploy(source.replace("NAME", "c.text").replace("BODY", "1 / 0"))
+        for who, name in ("alice", "charge"), ("bob", "pay"):
+            self.send(who, "shop", name)
+        wait_for("the dead letters", lambda: len(self.letters()) == 2)
+        self.deploy(source.replace("NAME", "'pay'").replace("BODY", "'paid'"))
+        refused = self.try_order("bot", "retry", "shop", "--all")
+        self.assertEqual(refused.returncode, 1)
+        self.assertRegex(refused.stderr, '"charge" has started .* --force')
+        self.assertEqual(self.replies(1, "bob"), ["paid"])
+        (letter,) = self.letters()
+        self.assertEqual(letter["attempts"], 1)
+        self.order("bot", "retry", "shop", letter["letter"], "--force")
+        self.assertEqual(self.replies(1), ["paid"])
 
     def test_a_pinned_release_is_shown_kept_and_then_forgotten(self):
         first = self.suspend()["release"]

@@ -1,6 +1,8 @@
 """What the conformance suite cannot express about workflows in Python: handles, misuse, stored handlers and the schedule vectors."""
 import asyncio
+import dataclasses
 import datetime
+import functools
 import json
 import pathlib
 import shutil
@@ -298,6 +300,64 @@ class Schedules(unittest.TestCase):
         for case in self.vectors["invalid"]:
             with self.subTest(case):
                 self.assertRaises(ValueError, check_schedule, case, 0)
+
+
+class MovedLoops(unittest.TestCase):
+    """The old release stops after the second of three steps of one name."""
+
+    def move(self, old_step, new_step, new_order=list):
+        def release(step, order):
+            async def pay_all(c):
+                people = order(c.text.split())
+                for index in range(3):
+                    await c.run("pay", step(people, index))
+                    if index == 1:
+                        await c.sleep(1000)
+
+            return make_bot(pay_all)
+
+        world = World(release(old_step, list))
+        world.user("alice").sends("zoe ann bob")
+        world.settle()
+        world.deploys(release(new_step, new_order))
+        world.moves()
+
+    @staticmethod
+    def capturing(make):
+        def step(people, index):
+            value = make(people[index])
+            return lambda key: value and None
+
+        return step
+
+    def test_captured_values_show_the_order(self):
+        person = dataclasses.make_dataclass("Person", ["name"])
+        steps = [self.capturing(make) for make in (str, str.encode, set, person, lambda name: lambda: name)]
+        steps.append(lambda people, index: lambda key: people[index])
+        steps.append(lambda people, index: functools.partial(max, people[index]))
+        for step in steps:
+            self.move(step, step)
+            with self.assertRaisesRegex(AssertionError, "would get another value"):
+                self.move(step, step, sorted)
+
+    def test_a_repaired_step_may_rename_and_add_variables(self):
+        def repaired(people, index):
+            name, fee = people[index], 5
+            return lambda key: [name, fee]
+
+        self.move(self.capturing(str), repaired)
+        with self.assertRaisesRegex(AssertionError, "cannot show"):
+            self.move(self.capturing(str), repaired, sorted)
+
+    def test_objects_and_separate_functions_are_no_evidence(self):
+        client = object()
+        for step in (
+            self.capturing(lambda name: object()),
+            self.capturing(lambda name: client),
+            lambda people, index: (lambda key: 1) if index else (lambda key: 2),
+        ):
+            with self.assertRaisesRegex(AssertionError, "cannot show"):
+                self.move(step, step)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ struct bot_flags {
   std::string data = "signet-data", bot, file, as, user, table, after;
   std::uint64_t letter = 0, release = 0;
   bool follow = false, allow_network = false, all = false, changed_fields = false, is_trial = false;
-  bool may_reopen = false;
+  bool may_reopen = false, force = false;
 };
 
 /// Adds the name of the bot to the request.

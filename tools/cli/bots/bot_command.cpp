@@ -146,9 +146,15 @@ int order(const bot_flags& flags, const common_flags& common, const admin::bots:
 int order_letters(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
   if (flags.all == (flags.letter != 0))
     return report({ec::configuration, "give either the number of one dead letter or --all"}, common);
-  if (!flags.all)
-    return order(flags, common, what, done);
   const bool retries = what.action == admin::bots::retry.action;
+  if (!flags.all && !retries)
+    return order(flags, common, what, done);
+  const auto order_letter = [&](std::uint64_t letter) {
+    const admin::bots::control_request request{.letter = letter, .force = flags.force};
+    return retries ? ask_until_loaded(flags, what, request) : ask(flags, what, request);
+  };
+  if (!flags.all)
+    return print_answer(order_letter(flags.letter), common, [&](const auto&) { std::cout << done << "\n"; });
   std::vector<std::uint64_t> letters;
   std::size_t skipped = 0;
   for (std::uint64_t from = 0;;) {
@@ -165,20 +171,27 @@ int order_letters(const bot_flags& flags, const common_flags& common, const admi
     from = page->back().letter + 1;
   }
   std::size_t processed = 0;
+  std::vector<std::uint64_t> refused;
   for (const auto letter : letters) {
-    const auto said = ask(flags, what, {.letter = letter});
-    if (!said && said.error().code != ec::not_found)
+    const auto said = order_letter(letter);
+    if (!said && said.error().code == ec::version_conflict) {
+      std::cerr << "signet: " << said.error().context << "\n";
+      refused.push_back(letter);
+    } else if (!said && said.error().code != ec::not_found)
       return report(fail(said.error(), said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
                                           " dead letters were processed").value(), common);
     processed += said ? 1 : 0;
   }
+  auto counts = skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}};
+  if (!refused.empty())
+    counts["refused"] = refused;
   if (common.json)
-    print(skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}});
+    print(counts);
   else
     std::cout << "dead letters " << (retries ? "retried: " : "dropped: ") << processed << "\n";
   if (skipped > 0 && !common.json)
     std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
-  return exit_good;
+  return refused.empty() ? exit_good : exit_refused;
 }
 
 int show_user(const bot_flags& flags, const common_flags& common) {
@@ -223,6 +236,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   const auto for_letter = [&](CLI::App* command) {
     named(command)->add_option("LETTER", flags->letter, "Number of the dead letter, as printed by signet bot dead-letters");
     command->add_flag("--all", flags->all, "Apply to all dead letters of the bot");
+    return command;
   };
   const auto for_user = [&](CLI::App* command, bool required) {
     command->add_option("--user", flags->user, "Identity name, alias or permalink of the person")
@@ -284,7 +298,8 @@ void add_bot_commands(CLI::App& app, invocation& call) {
     ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
   for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry,
-                              "retrying; check the result with: signet bot dead-letters " + flags->bot); }));
+                              "retrying; check the result with: signet bot dead-letters " + flags->bot); }))
+    ->add_flag("--force", flags->force, "Retry even if a replay cannot show that the current release matches");
   for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
                         [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation continues"); }));
   for_user(named(subcommand("pause",

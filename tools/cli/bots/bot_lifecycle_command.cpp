@@ -35,25 +35,47 @@ int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) 
                           "  If the bot or the actor is paused, the handler sees it after a resume.");
 }
 
+void print_moved(const admin::bots::moved_invocations& all, const common_flags& common) {
+  json out{{"moved", all.moved}, {"release", all.release}};
+  for (const auto& each : all.refused) {
+    out["refused"].push_back({{"actor", each.actor}, {"reason", each.reason}});
+    std::cerr << "signet: " << each.actor << " was not moved: " << each.reason << "\n";
+  }
+  if (!all.refused.empty())
+    std::cerr << "signet: to move these invocations, " << admin::bots::advice_for_mismatch << "\n";
+  if (common.json)
+    print(out);
+  else
+    std::cout << "invocations moved to release " << all.release << ": " << all.moved << "\n";
+}
+
 int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
   if (flags.bot.all + !flags.bot.user.empty() + !flags.actor.empty() != 1)
     return report({ec::configuration,
                    "select the invocations to move with exactly one of --actor KIND/KEY, --user WHO, or --all"},
                   common);
-  admin::bots::move_request request{.index = flags.bot.release, .from = flags.from};
+  admin::bots::move_request request{.index = flags.bot.release, .from = flags.from, .force = flags.bot.force};
   if (!flags.bot.all) {
     const auto who = find_selected(flags, common);
     if (!who)
       return report(who.error(), common);
     request.user = who->hex();
   }
-  return of_bots::print_answer(of_bots::ask_until_loaded(flags.bot, admin::bots::move, request), common,
-                               [&](const auto& said) {
-                                 std::cout << "invocations moved to release " << said.release << ": " << said.moved
-                                           << "\n  An invocation whose journal does not match that release becomes a "
-                                              "dead letter: signet bot dead-letters "
-                                           << flags.bot.bot << "\n";
-                               });
+  admin::bots::moved_invocations all;
+  do {
+    const auto said = of_bots::ask_until_loaded(flags.bot, admin::bots::move, request);
+    if (!said) {
+      if (!request.after.empty())
+        print_moved(all, common);
+      return report(said.error(), common);
+    }
+    all.moved += said->moved;
+    all.refused.insert(all.refused.end(), said->refused.begin(), said->refused.end());
+    request.index = all.release = said->release;
+    request.after = said->after.value_or("");
+  } while (!request.after.empty());
+  print_moved(all, common);
+  return all.refused.empty() ? exit_good : exit_refused;
 }
 
 void print_holdings(std::ostream& out, const admin::bots::stored_counts& holdings) {
@@ -127,6 +149,7 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   move->add_option("--from", flags->from, "Move only invocations that are pinned to this release")->option_text("N");
   move->add_option("--release", flags->bot.release, "Release to move them to (default: the current release)")
       ->option_text("N");
+  move->add_flag("--force", flags->bot.force, "Move them even if a replay cannot show that the release matches");
   add_home(*move, call);
 
   auto* cancel = of_bots::add_subcommand(

@@ -267,11 +267,26 @@ json environment::deploy(const json& arguments) {
   return bot.id().hex();
 }
 
+namespace {
+
+constexpr const char* advice_for_mismatch = "deploy a release that matches, or set the option force";
+
+bool is_forced(const json& arguments) { return arguments.value("force", false); }
+
+} // namespace
+
 json environment::move(const json& arguments) {
   const auto& bot = bot_of(arguments);
   const auto target = storage::find_bot(node_.log.txn(), bot.id()).value().release;
-  if (count_movable(node_.log.txn(), bot.id(), {}, {}, target) > 0)
-    node_.must_append(bot_ordered_entry({bot.id(), order_kind::move, value(target), {}}), "the move");
+  std::string refusals;
+  for (const auto& user : find_movable(node_.log.txn(), bot.id(), {}, {}, target)) {
+    if (const auto checked = is_forced(arguments) ? status{} : node_.check_of_newest(bot).check_move(user); !checked)
+      refusals += node_.name_of(bot, user) + " was not moved: " + checked.error().context + "; ";
+    else
+      node_.must_append(bot_ordered_entry({bot.id(), order_kind::move, value(target), user}), "the move");
+  }
+  if (!refusals.empty())
+    throw failure{refusals + advice_for_mismatch};
   return {};
 }
 
@@ -333,8 +348,11 @@ std::pair<hosted_bot&, storage::dead_letter_found> environment::letter_of(const 
 /// A dead letter that no handler can run stays as it is.
 json environment::retry(const json& arguments) {
   const auto [bot, letter] = letter_of(arguments);
-  if (!find_retry_error(node_.log.committed(), bot.id(), letter))
-    node_.must_append(bot_ordered_entry({bot.id(), order_kind::retry, letter.number, {}}), "the retry");
+  if (find_retry_error(node_.log.committed(), bot.id(), letter))
+    return {};
+  if (const auto checked = is_forced(arguments) ? status{} : node_.check_of_newest(bot).check_retry(letter); !checked)
+    throw failure{"the dead letter cannot be retried: " + checked.error().context + "; " + advice_for_mismatch};
+  node_.must_append(bot_ordered_entry({bot.id(), order_kind::retry, letter.number, {}}), "the retry");
   return {};
 }
 

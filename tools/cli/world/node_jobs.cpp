@@ -101,6 +101,17 @@ bots::text_map simulated_node::settings_of(const hosted_bot& bot) {
   return out;
 }
 
+release_check simulated_node::check_of_newest(const hosted_bot& bot) {
+  const auto run = [this, &bot](log_index release, bots::turn_request request) -> result<bots::turn_result> {
+    if (!storage::find_release(log.committed().read(), bot.id(), release))
+      return fail(ec::not_found, "release " + to_string(release) + " is no longer kept");
+    request.config = settings_of(bot);
+    return programs.run_once(bot.programs.at(release), request);
+  };
+  const auto target = storage::find_bot(log.txn(), bot.id()).value().release;
+  return {log.committed(), bot.id(), target, run};
+}
+
 simulated_node::job simulated_node::take_next_job() {
   const auto chosen = jobs_.begin() + faults.choose(std::min(jobs_.size(), reordered_jobs_max), reorder_odds);
   if (chosen != jobs_.begin())
@@ -174,7 +185,7 @@ query_outcome simulated_node::query(hosted_bot& bot, const bot_query& query, std
     request->now = now_;
     request->config = settings_of(bot);
     random_.fill(request->seed);
-    const auto result = programs.run_query(bot.programs.at(target->release), *request);
+    const auto result = programs.run_once(bot.programs.at(target->release), *request);
     trace = result.trace;
     if (auto outcome = outcome_of_query(result, request->state))
       return std::move(*outcome);

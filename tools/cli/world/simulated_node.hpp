@@ -6,6 +6,7 @@
 //  1. Bots learn of new entries, and run, only within settle(), advance() and crash().
 //  2. The clock stands still while any job is pending, so no turn or step times out.
 
+#include "actors/admin/release_check.hpp"
 #include "actors/bots/bot_core.hpp"
 #include "actors/bots/stored_bot.hpp"
 #include "actors/requests/bot_query.hpp"
@@ -76,6 +77,8 @@ public:
   /// Of all dead letters so far, oldest first.
   const std::vector<letter_address>& letters() const { return letters_; }
   wall_ms now() const { return now_; }
+  /// With the release that the bot runs as the target.
+  release_check check_of_newest(const hosted_bot& bot);
 
   const cluster_id cluster;
   memory_log log;

@@ -163,7 +163,7 @@ void test_programs::check_copy_of_steps(const program_run& run, const bots::turn
                   *difference};
 }
 
-bots::turn_result test_programs::run_query(std::uint64_t program, const bots::turn_request& request) {
+bots::turn_result test_programs::run_once(std::uint64_t program, const bots::turn_request& request) {
   return call({{"call", "turn"}}, program, request);
 }
 

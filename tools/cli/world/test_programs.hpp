@@ -33,7 +33,8 @@ public:
   /// Moves the request's journal into `journal`, after the turns that it omits. False: those are unknown.
   bool complete_journal(program_run& run);
   bots::turn_result run(const program_run& run);
-  bots::turn_result run_query(std::uint64_t program, const bots::turn_request& request);
+  /// For a query or a check, whose result is not recorded.
+  bots::turn_result run_once(std::uint64_t program, const bots::turn_request& request);
   /// After a crash, or a change that cached handlers must not outlive.
   void forget_copies();
   void forget_host(const permalink& bot, std::uint64_t host);

@@ -34,6 +34,7 @@ export class Engine {
   readonly #chunk = Buffer.allocUnsafe(65_536)
   #unread = Buffer.alloc(0)
   #queue: Promise<unknown> = Promise.resolve()
+  #unfinished = 0
   #isBusy = false
 
   /** A new environment does not wait for the handler of another one, which may never end. */
@@ -73,12 +74,16 @@ export class Engine {
     return this.#exchange(JSON.stringify([name, world, fields]))
   }
 
-  /** Such commands run one after another. What `answer` throws ends the command, and is thrown again. */
+  /**
+   * Such commands run one after another. What `answer` throws ends the command, and is thrown again.
+   * With `startsAtOnce`, it precedes later synchronous commands, unless it has to wait for another one.
+   */
   run<Value>(
     start: () => Reply<Value>,
-    answer: (call: Call, request: never) => Promise<object>
+    answer: (call: Call, request: never) => Promise<object>,
+    startsAtOnce = false
   ): Promise<Reply<Value>> {
-    const done = this.#queue.then(async () => {
+    const converse = async (): Promise<Reply<Value>> => {
       const thrown: unknown[] = []
       let reply: Reply<Value> | Call = start()
       while ('call' in reply) {
@@ -90,7 +95,9 @@ export class Engine {
       }
       if (thrown.length > 0) throw thrown[0]
       return reply
-    })
+    }
+    const isFirst = this.#unfinished++ === 0
+    const done = (isFirst && startsAtOnce ? converse() : this.#queue.then(converse)).finally(() => this.#unfinished--)
     this.#queue = done.catch(() => {})
     return done
   }

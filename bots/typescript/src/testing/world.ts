@@ -113,8 +113,9 @@ export class World {
     return letters.map(({ letter, bot, actor, error, trace }) => ({ letter, bot, actor, error, trace }))
   }
 
-  retry(letter: number): void {
-    this.command('retry', { letter })
+  /** Fails where `signet bot retry` refuses the newest release. */
+  async retry(letter: number, { force = false } = {}): Promise<void> {
+    await this.run('retry', { letter, force }, true)
   }
 
   drop(letter: number): void {
@@ -128,9 +129,9 @@ export class World {
     this.permalinks.set(bot.name, this.command('deploy', fields))
   }
 
-  /** Moves pinned invocations to the newest release, as `signet bot move --all` does. */
-  moves(bot = this.#mainBot): void {
-    this.command('move', { bot })
+  /** Moves pinned invocations to the newest release, as `signet bot move --all` does. Fails if that refuses one. */
+  async moves(bot = this.#mainBot, { force = false } = {}): Promise<void> {
+    await this.run('move', { bot, force }, true)
   }
 
   /** Erases a person at once, as `signet member erase` does. The bots do not finish first. */
@@ -169,9 +170,9 @@ export class World {
   }
 
   /** @internal Gives a command that lets the bots run. */
-  async run<Value>(name: string, fields: object): Promise<Value> {
+  async run<Value>(name: string, fields: object, startsAtOnce = false): Promise<Value> {
     const start = () => this.#start<Value>(name, fields)
-    return this.#valueOf(await this.#engine.run(start, (call, request) => this.#answer(call, request)))
+    return this.#valueOf(await this.#engine.run(start, (call, request) => this.#answer(call, request), startsAtOnce))
   }
 
   #start<Value>(name: string, fields: object): Reply<Value> {

@@ -67,13 +67,14 @@ class PythonWorld:
         self.name, self.world = bot, signet_testing.World(*bots, seed=seed)
         self.world.config["service"] = "https://service.invalid/"
         self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
-        self.retry, self.drop, self.move, self.wait = (
-            self.world.retry,
-            self.world.drop,
-            self.world.moves,
-            self.world.advance,
-        )
+        self.drop, self.wait = self.world.drop, self.world.advance
         self.configure = self.world.config.__setitem__
+
+    def retry(self, letter, force=False):
+        self.world.retry(letter, force=force)
+
+    def move(self, force=False):
+        self.world.moves(force=force)
 
     def replay(self, _=None):
         self.world.check_replay()
@@ -322,11 +323,11 @@ class RealNode:
     def letters(self):
         return [(each["letter"], each["actor"], each["error"]) for each in self.admin("dead-letters")]
 
-    def retry(self, letter):
+    def retry(self, letter, force=False):
         try:
-            self.admin("retry", letter=letter)
+            self.admin("retry", letter=letter, force=force)
         except AdminError as why:
-            assert "cannot be retried" in str(why), why
+            assert "cannot be retried: " in str(why), why
 
     def drop(self, letter):
         self.admin("drop", letter=letter)
@@ -340,8 +341,11 @@ class RealNode:
             self.admin("release", index=self.releases[release])
         self.release = release
 
-    def move(self):
-        self.order("bot", "move", self.name, "--all")
+    def move(self, force=False):
+        page = {"after": ""}
+        while "after" in page:
+            page = self.admin("move", force=force, after=page["after"])
+            assert not page["refused"], page["refused"][0]["reason"]
 
     def configure(self, name, text):
         self.admin("configure", set={name: text})

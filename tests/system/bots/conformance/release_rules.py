@@ -1,5 +1,5 @@
 """The rules of redeploys and retries."""
-from tests.system.bots.conformance.scenario import COULD_NOT, GATE, PAY, RELEASE, SAY, Scenario
+from tests.system.bots.conformance.scenario import BRIEF, COULD_NOT, FORCE, GATE, PAY, RELEASE, SAY, SEND, Scenario
 
 
 class ReleaseRules(Scenario):
@@ -45,7 +45,8 @@ class ReleaseRules(Scenario):
         )
         self.waits_at_gate()
         self.env.deploy("2")
-        self.env.move()
+        self.is_refused("other contents", self.env.move)
+        self.env.move(FORCE)
         self.open_gate()
         self.gets("sorry: thi")
         self.env.deploy("1")
@@ -82,9 +83,50 @@ class ReleaseRules(Scenario):
         )
         letter = self.letter("bug")
         self.env.deploy("2")
-        self.env.retry(letter)
+        self.is_refused("has made the outside call .*pay", self.env.retry, letter)
+        self.letter("bug")
+        self.env.retry(letter, FORCE)
         self.letter('has made the outside call "pay"')
         self.assertEqual(len(self.requests("ok")), 1)
+
+    def test_a_request_without_a_result_moves_only_under_its_name(self):
+        self.says(["only", "1", GATE], ["only", "2", ["http", "send", "POST", "gate", ""]], RELEASE, SAY)
+        self.waits_at_gate()
+        self.env.deploy("2")
+        self.is_refused("ship.* has started without a recorded result", self.env.move)
+        self.open_gate()
+        self.gets("1")
+        self.assertEqual(len(set(self.requests("gate"))), 1)
+
+    def test_a_moved_request_keeps_its_key(self):
+        self.says(["ask"], GATE, RELEASE, SAY)
+        self.gets("Text?")
+        self.env.send("alice", "yes", "text")
+        self.waits_at_gate()
+        self.env.deploy("2")
+        self.env.move()
+        self.open_gate()
+        self.gets("2")
+        self.assertEqual(len(set(self.requests("gate"))), 1)
+
+    def test_an_effect_without_a_result_is_retried_only_under_its_name(self):
+        broken = ["only", "1", ["in_effect", ["fail", "bug"]]]
+        self.says(["tell", self.a, [broken, ["only", "2", ["effect", "renamed"]]], BRIEF])
+        self.says(["tell", self.b, [broken, ["only", "2", ["in_effect", RELEASE]], ["send", "repaired"]], BRIEF])
+        renamed, repaired = self.letter("bug", self.a), self.letter("bug", self.b)
+        self.env.deploy("2")
+        self.is_refused("renamed.* in its place, with another idempotency key", self.env.retry, renamed)
+        self.env.retry(repaired)
+        self.gets("repaired")
+
+    def test_steps_of_one_name_need_evidence_or_force(self):
+        pay = ["one", [["run", "pay", ["step_key"]]]]
+        self.says(["tell", self.a, [pay, pay, ["only", "1", ["fail", "bug"]], RELEASE, SEND], BRIEF])
+        letter = self.letter("bug")
+        self.env.deploy("2")
+        self.is_refused("2 steps have the name", self.env.retry, letter)
+        self.env.retry(letter, FORCE)
+        self.gets("2")
 
     def test_the_error_text_of_a_handler_does_not_prevent_a_retry(self):
         self.says(["only", "1", ["fail", "please drop this letter"]], ["send", "done"])

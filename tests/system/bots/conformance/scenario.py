@@ -7,6 +7,7 @@ GATE = ["http", "ship", "POST", "gate", ""]
 PAY = ["http", "pay", "POST", "ok", "5"]
 IMPERSONAL, TYPED, BRIEF = {"impersonal": True}, {"typed": True}, {"kind": "brief"}
 COULD_NOT = "This could not be done."
+FORCE = True
 CATCH, OUTCOMES, DUE = {"catch": True}, ["outcomes"], ["due"]
 HOUR_MS = 3_600_000
 LATE, CANCELLED = "late: There was no answer in time.", "cancelled: The invocation was cancelled."
@@ -86,6 +87,13 @@ class Scenario:
                 None,
             ),
         )
+
+    def is_refused(self, reason, order, *arguments):
+        """The order is a move or a retry. Its check calls no service."""
+        before = {each for each in self.env.service.seen if each[1] != "gate"}
+        with self.assertRaisesRegex(AssertionError, reason):
+            order(*arguments)
+        self.assertEqual({each for each in self.env.service.seen if each[1] != "gate"}, before)
 
     def has_no_letters(self):
         self.until("no dead letters", lambda: not self.env.letters())

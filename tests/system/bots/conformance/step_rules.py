@@ -158,8 +158,7 @@ class StepRules(Scenario):
         self.says(["tell", self.a, script, BRIEF])
         letter = self.letter("bug")
         self.env.deploy("2")
-        self.env.retry(letter)
-        self.letter("cannot resume a suspended handler")
+        self.is_refused("cannot resume a suspended handler", self.env.retry, letter)
 
     def test_an_erasure_ends_a_failing_step(self):
         self.says(["tell", self.a, [["send", "begun"], step("a", AWAY), ["note", "x"]]])

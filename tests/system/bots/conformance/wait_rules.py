@@ -138,11 +138,8 @@ class WaitRules(Scenario):
         self.says(["only", "1", ["all", members]], ["only", "2", ["first", members]], SAY)
         self.waits_at_gate()
         self.env.deploy("2")
-        self.env.move()
+        self.is_refused("other calls", self.env.move)
         self.open_gate()
-        self.gets_apology()
-        self.env.deploy("1")
-        self.env.retry(self.letter("other calls"))
         self.gets("done")
 
     def test_a_sleep_pins_its_invocation(self):

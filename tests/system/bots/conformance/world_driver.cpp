@@ -93,7 +93,7 @@ json obey(world& w, const std::string& verb, const json& what) {
   else if (verb == "wait")
     w.advance(std::chrono::milliseconds{what[1].get<std::int64_t>()});
   else if (verb == "retry")
-    w.retry(what[1]);
+    w.retry(what[1], {}, {.force = what.back() == true});
   else if (verb == "drop")
     w.drop(what[1]);
   else if (verb == "deploy")
@@ -101,7 +101,7 @@ json obey(world& w, const std::string& verb, const json& what) {
   else if (verb == "cancel")
     cancel(w, name);
   else if (verb == "move")
-    w.moves();
+    w.moves({}, {.force = what.back() == true});
   else if (verb == "configure")
     w.configures(name, what[2].get<std::string>());
   else if (verb == "replay")

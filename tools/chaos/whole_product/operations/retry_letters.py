@@ -1,4 +1,4 @@
-"""A broken release of the bank fails after a debit. The operator retries on a release with other calls, which must fail, and then on a repaired one."""
+"""A broken release of the bank fails after a debit. The operator forces a retry on a release with other calls, which must fail, and then on a repaired one."""
 import random
 
 from ..banking import bank_of
@@ -11,7 +11,7 @@ def run(env: Environment, rng: random.Random) -> None:
     env.until("an order", lambda: bank.request_transfer(env.alice, 0, 1, 13))
     letter = env.until("a dead letter", bank.dead_letters)[0]["letter"]
     bank.deploy(other)
-    env.command("bot", "retry", "bank", letter)
+    env.command("bot", "retry", "bank", letter, "--force")
     env.until(
         "a retry that does not match",
         lambda: [each for each in bank.dead_letters() if "this version of the bot" in each["error"]],
