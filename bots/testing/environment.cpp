@@ -4,13 +4,13 @@
 
 namespace signet::testing {
 
-environment::environment(const std::vector<const bots::program*>& programs, std::uint64_t first_seed)
+environment::environment(program_list programs, std::uint64_t first_seed)
     : seed{first_seed}, engine_{engine::of_this_thread()} {
-  check(!programs.empty(), "a test environment needs at least one bot");
-  for (const auto* program : programs) {
-    const auto& name = program->manifest().name;
+  check(programs.size() > 0, "a test environment needs at least one bot");
+  for (const bots::program& program : programs) {
+    const auto& name = program.manifest().name;
     check(!has_bot(name), "two bots in this test environment are named " + name);
-    bots_.push_back({name, {}, program});
+    bots_.push_back({name, {}, &program});
   }
   start(engine_->open(seed));
 }
@@ -46,9 +46,7 @@ deployed_bot& environment::bot(std::string_view name) {
 }
 
 void environment::send_config(const deployed_bot& bot) {
-  json arguments;
-  arguments["config"][bot.name] = bot.config;
-  command("configure", std::move(arguments));
+  command("configure", {{"config", json::object({{bot.name, bot.config}})}});
 }
 
 void environment::deploy(deployed_bot& bot, const bots::program& program) {
@@ -82,10 +80,9 @@ std::string environment::answer(const json& header, const std::string& line) {
   });
   if (!request.step && !is_away(result.rule.outage))
     result.rule.outage.clear(); // see world::fails
-  auto requests = result.more_http;
   if (result.http)
-    requests.push_back(*result.http);
-  for (const auto& each : requests)
+    may_fail_[result.http->key] = may_fail;
+  for (const auto& each : result.more_http)
     may_fail_[each.key] = may_fail;
   return to_line(result, request);
 }

@@ -5,6 +5,8 @@
 #include "handler_store.hpp"
 #include "signet/testing.hpp"
 
+#include <algorithm>
+
 namespace signet::testing {
 
 /// What the test has said about an effect, a step or a request of this name.
@@ -25,7 +27,8 @@ struct deployed_bot {
 
 class environment {
 public:
-  environment(const std::vector<const bots::program*>& programs, std::uint64_t first_seed);
+  using program_list = std::initializer_list<std::reference_wrapper<const bots::program>>;
+  environment(program_list programs, std::uint64_t first_seed);
   /// For a run of an exploration, with the first programs, the settings and the stubs of `parent`.
   environment(const environment& parent, const json& opened);
   ~environment() { engine_->close(id_); }

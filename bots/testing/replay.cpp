@@ -20,20 +20,15 @@ std::string no_call(std::string_view name, const std::string&, const std::functi
   throw bots::error{"it calls " + std::string{name} + ", but did not in the first run"};
 }
 
-struct turn_done {
-  const bots::program* program = nullptr;
-  const bots::turn_request& request;
-};
-
 /// What the turn brings about in a copy of this process, which is as it is now each time. Empty: the copy has ended otherwise.
-std::string run_in_copy(const turn_done& turn, std::uint64_t disguise) {
+std::string run_in_copy(const bots::program& program, const bots::turn_request& request, std::uint64_t disguise) {
   int ends[2];
   if (::pipe(ends) != 0)
     return {};
   const auto child = ::fork();
   if (child == 0) {
     try {
-      const auto line = to_line(witness_turn(*turn.program, turn.request, disguise, no_call).result, turn.request);
+      const auto line = to_line(witness_turn(program, request, disguise, no_call).result, request);
       for (std::size_t done = 0; done < line.size();) {
         const auto size = ::write(ends[1], line.data() + done, line.size() - done);
         if (size <= 0)
@@ -62,23 +57,23 @@ std::string run_in_copy(const turn_done& turn, std::uint64_t disguise) {
 
 /// Nothing was seen, and still it differs. Copies of this process remember the same, at the same addresses: if they differ, it
 /// comes from outside of them; if they differ only when addresses are given out in another order, it is that.
-std::string find_hidden_cause(const turn_done& turn) {
-  const auto usual = run_in_copy(turn, 0);
+std::string find_hidden_cause(const bots::program& program, const bots::turn_request& request) {
+  const auto usual = run_in_copy(program, request, 0);
   for (std::uint32_t copy = 0; copy < suspicious_rounds; ++copy)
-    if (run_in_copy(turn, 0) != usual)
+    if (run_in_copy(program, request, 0) != usual)
       return "it uses a nondeterministic source that cannot be traced: a file, another thread, the processor's own clock or random "
              "numbers, or std::random_device in a program linked without the options of signet_bot. Move the call into c.effect(), or "
              "use c.random()";
   for (std::uint64_t disguise = 1; disguise <= suspicious_rounds; ++disguise)
-    if (run_in_copy(turn, disguise) != usual)
+    if (run_in_copy(program, request, disguise) != usual)
       return "it depends on the order of addresses: something is sorted by pointers, kept in a container whose keys are pointers, "
              "or shown as one. Sort by a value";
   return "the program keeps state between turns, in a global, a static, or what a handler captures: use c.state()";
 }
 
-std::string explain(const turn_done& turn, const std::vector<bots::foreign_source>& asked) {
+std::string explain(const bots::program& program, const bots::turn_request& request, const std::vector<bots::foreign_source>& asked) {
   if (asked.empty())
-    return "\n  why: " + find_hidden_cause(turn);
+    return "\n  why: " + find_hidden_cause(program, request);
   std::string out;
   for (const auto& source : asked)
     out += "\n  why: " + describe(source);
@@ -93,7 +88,7 @@ void check_turn(const bots::program& program, const bots::turn_request& request,
   for (std::uint32_t round = 0; round < rounds; ++round) {
     const auto again = witness_turn(program, request, ++disguise, no_call);
     if (const auto difference = find_difference(before, again.result))
-      throw failure{subject + *difference + explain({&program, request}, again.asked)};
+      throw failure{subject + *difference + explain(program, request, again.asked)};
     if (!again.asked.empty())
       rounds = suspicious_rounds;
   }

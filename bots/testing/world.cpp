@@ -3,17 +3,8 @@
 #include "environment.hpp"
 #include "signet/turn_json.hpp"
 
-#include <algorithm>
-
 namespace signet::testing {
 namespace {
-
-std::vector<const bots::program*> listed(std::initializer_list<std::reference_wrapper<const bots::program>> bots) {
-  std::vector<const bots::program*> out;
-  for (const auto& each : bots)
-    out.push_back(&each.get());
-  return out;
-}
 
 std::string describe(const received& message) {
   constexpr std::size_t shown = 200;
@@ -157,7 +148,7 @@ std::string person::query(std::string_view name, std::string_view kind, const bo
 
 world::world(const bots::program& bot, std::uint64_t seed) : world{{std::cref(bot)}, seed} {}
 world::world(std::initializer_list<std::reference_wrapper<const bots::program>> bots, std::uint64_t seed)
-  : world{std::make_unique<environment>(listed(bots), seed)} {}
+  : world{std::make_unique<environment>(bots, seed)} {}
 world::world(std::unique_ptr<environment> of) : environment_{std::move(of)} {}
 world::~world() = default;
 
