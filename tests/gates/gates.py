@@ -34,12 +34,12 @@ for f in code:
 
 # 2. Libraries stay in their rooms.
 rooms = {
-    "lmdb.h": (r"^storage/lmdb/", r"^tests/support/living_keys\.hpp$"),
+    "lmdb.h": (r"^storage/lmdb/", r"^tests/support/living_keys\.hpp$", r"^tests/unit/bots/store_costs_test\.cpp$"),
     "raft.h": (r"^storage/raft/",),
     "xxhash.h": (r"^storage/lmdb/",),
     "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/"),
     "sodium": (r"^messages/envelope/", r"^messages/(seams|bytes|util/base64)\.cpp$", r"^storage/lmdb/",
-               r"^bots/sdk/randomness\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
+               r"^bots/sdk/(randomness|turn_values|program/serve)\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
     "seccomp.h": (r"^actors/bots/sandbox/", r"^tools/bench/slow_flushes/"),
 }
 for f in code:
