@@ -55,10 +55,11 @@ class Jobs:
         self.env.counts["moves of jobs"] += 1
 
     def try_to_move(self, rng: random.Random) -> None:
+        """New jobs start on the current release, so most moves go back from it."""
         if len(self.releases) == 2:
-            source, target = rng.sample(self.releases, 2)
-            done = self.env.try_command("bot", "move", "steps", "--from", source, "--release", target)
-            self.env.counts["moves of jobs"] += done.returncode == 0
+            source, target = self.releases if rng.random() < 0.25 else self.releases[::-1]
+            done = self.env.try_command("bot", "move", "steps", "--all", "--from", source, "--release", target)
+            self.env.counts["moves during operations"] += done.returncode == 0
 
     def start(self, sender: Person, timeout_ms: int, cancel_after_ms: int) -> bool:
         job = self.newest = f"j{next(self.numbers)}"
@@ -89,7 +90,7 @@ def resume(env: Environment) -> None:
 
 def step(env: Environment, rng: random.Random) -> bool:
     jobs: Jobs = env.state["jobs"]
-    if rng.random() < 0.3:
+    if rng.random() < 0.5:
         jobs.try_to_move(rng)
     return jobs.start(rng.choice((env.alice, env.guest)), rng.randrange(100, 500), rng.randrange(300, 1500))
 
