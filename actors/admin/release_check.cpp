@@ -6,6 +6,7 @@
 #include "actors/bots/stored_bot.hpp"
 #include "invocation_rules.hpp"
 #include "step_rules.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/views/pruned.hpp"
 
 #include <algorithm>

@@ -36,7 +36,7 @@ int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) 
 }
 
 void print_moved(const admin::bots::moved_invocations& all, const common_flags& common) {
-  json out{{"moved", all.moved}, {"release", all.release}};
+  nlohmann::json out{{"moved", all.moved}, {"release", all.release}};
   for (const auto& each : all.refused) {
     out["refused"].push_back({{"actor", each.actor}, {"reason", each.reason}});
     std::cerr << "signet: " << each.actor << " was not moved: " << each.reason << "\n";
