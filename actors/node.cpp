@@ -222,6 +222,7 @@ void node::stop() {
   s.manager.stopping();
   drain(s.running());
   s.admin.reset();
+  s.replays.expire(never);  // they hold handles of actors, for which the actor system would wait
   // Not as a blocking actor: those wait by the clock of the machine, and would wait for a day when it was set back by one.
   const auto ended = std::make_shared<std::promise<void>>();
   const auto over = ended->get_future();

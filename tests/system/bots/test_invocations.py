@@ -133,6 +133,7 @@ class Invocations(Operating):
         deploy("c.text.split()", "'paid ' + person")
         self.assertEqual(self.order("bot", "move", "shop", "--all")[0]["moved"], 1)
         self.assertEqual(self.replies(2), ["paid zoe", "paid ann"])
+        self.node.stop()  # while the process of the replay is still kept
 
     def test_a_retry_of_all_letters_leaves_those_that_it_refuses(self):
         source = "bot.on('text', attempts=1)(lambda c: c.reply(c.effect(NAME, lambda key: BODY)))"
