@@ -160,7 +160,7 @@ void bot_core::on(bot_answered&& event) {
 }
 
 void bot_core::write_what_has_ended() {
-  if (in_flight_ || queue_.write_at() > scene_.now.steady)
+  if (in_flight_ || queue_.write_at(steps_.count_quick_runs()) > scene_.now.steady)
     return;
   std::vector<bot_turn> turns;
   std::vector<message_draft> drafts;
@@ -254,7 +254,7 @@ void bot_core::on(bot_tick&&) {
 }
 
 void bot_core::wake_when_needed() {
-  const auto write_at = in_flight_ ? never : queue_.write_at();
+  const auto write_at = in_flight_ ? never : queue_.write_at(steps_.count_quick_runs());
   const auto at = phase_ == phase::working ? std::min({try_at_, write_at, queue_.next_step(), hosts_.next_step(), steps_.next_step()}) : try_at_;
   if (at >= wake_at_)  // woken too early, we look again; an order for each change would leave thousands of them waiting
     return;

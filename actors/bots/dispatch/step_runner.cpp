@@ -273,6 +273,7 @@ void step_runner::interrupt(attempt_map::iterator at) {
 }
 
 void step_runner::finish(attempt_map::iterator at, bots::turn_result result) {
+  quick_in_a_row_ = 0;
   if (result.error) {
     result.error = clean(*result.error, bot_error_bytes_max);
     if (result.rule.attempts == 1 || at->second.step.index < replayed_failures_max)
@@ -286,6 +287,7 @@ void step_runner::finish(attempt_map::iterator at, bots::turn_result result) {
 
 void step_runner::await_continuation(attempt_map::iterator at, bots::turn_result of_step) {
   auto& what = at->second;
+  quick_in_a_row_ = of_step.continued_ms == 0U ? quick_in_a_row_ + 1 : 0;
   what.state = attempt::phase::continuing;
   what.result = std::make_unique<bots::turn_result>(std::move(of_step));
   what.run = what.continuation->id();

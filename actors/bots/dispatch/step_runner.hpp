@@ -22,6 +22,8 @@ public:
   /// Requires that no other runner has claimed the bot. Its timers would otherwise be run with our unwritten journals.
   void start_queued();
   steady_ms next_step() const;
+  /// The steps that are expected to end within milliseconds, because the latest ones did.
+  std::size_t count_quick_runs() const { return quick_in_a_row_ < runs_.size() ? 0 : runs_.size(); }
   /// False: the event is not, or not only, for steps.
   bool take(bot_event& event);
   /// The store may have changed in any way. Attempts that are still wanted continue.
@@ -95,6 +97,7 @@ private:
   std::set<std::pair<steady_ms, std::uint64_t>> deadlines_; // of those runs
   std::map<permalink, failing_step> failing_;               // the newest of each conversation, for the status
   std::set<permalink> to_review_;
+  std::size_t quick_in_a_row_ = 0;
   bool is_draining_ = false;
 };
 

@@ -66,14 +66,22 @@ constexpr std::chrono::milliseconds starving_period_min{10}, starving_period_max
 /// others want, too.
 void stand_back() {
   ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), bot_nice);  // of a thread, on Linux
-  cpu_set_t cores;
-  if (::sched_getaffinity(0, sizeof cores, &cores) != 0 || CPU_COUNT(&cores) < 2)
-    return;
+}
+
+/// A process inherits the cores of this thread, which gets all of them back so that it does not compete with that process.
+auto spawn_off_first_core(const auto& spawn) {
+  cpu_set_t all;
+  if (::sched_getaffinity(0, sizeof all, &all) != 0 || CPU_COUNT(&all) < 2)
+    return spawn();
+  auto cores = all;
   int first = 0;
   while (!CPU_ISSET(first, &cores))
     ++first;
   CPU_CLR(first, &cores);
   ::sched_setaffinity(0, sizeof cores, &cores);
+  auto started = spawn();
+  ::sched_setaffinity(0, sizeof all, &all);
+  return started;
 }
 
 /// Whether a line that names no open turn was probably meant to be a result.
@@ -229,8 +237,9 @@ private:
     auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files,
                                     static_cast<bool>(its_rows), static_cast<bool>(its_checkpoints)});
     words.insert(words.begin(), program_.launcher);
-    const auto started =
-      spawn_process({.program = program_.launcher, .words = std::move(words), .descriptors = std::move(passed), .is_isolated = true});
+    const auto started = spawn_off_first_core([&] {
+      return spawn_process({.program = program_.launcher, .words = std::move(words), .descriptors = std::move(passed), .is_isolated = true});
+    });
     if (!started)
       return "it could not be started: " + program_.launcher + ": " + started.error().context;
     child_ = *started;

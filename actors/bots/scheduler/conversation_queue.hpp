@@ -89,7 +89,7 @@ public:
 
   // Writing turns.
   const std::deque<ended_turn>& ended() const { return unwritten_.all(); }
-  steady_ms write_at() const { return unwritten_.write_at(ready_.size()); }
+  steady_ms write_at(std::size_t quick_steps) const { return unwritten_.write_at(ready_.size(), quick_steps); }
   /// The first `count` of ended() are durable.
   void written(std::size_t count);
   /// Fails a turn that apply has refused, and discards the later turns of its conversation.

@@ -23,12 +23,18 @@ bool unwritten_turns::has_handled(const permalink& user, const bot_cause& cause)
   });
 }
 
-steady_ms unwritten_turns::write_at(std::size_t ready) const {
+steady_ms unwritten_turns::write_at(std::size_t ready, std::size_t quick_steps) const {
   if (turns_.empty())
     return never;
   const bool is_small = turns_.size() < context_.rules.unwritten_max / 4 && size_bytes_ < bot_entry_bytes_full / 4;
   if (ready >= context_.rules.backlog_min && is_small && std::ranges::all_of(turns_, &ended_turn::can_wait))
     return turns_.front().ended_at + context_.rules.backlog_delay_ms;
+  const auto is_step_or_its_start = [](const ended_turn& each) {
+    return each.turn.continues_step() ||
+           std::ranges::any_of(each.turn.timers, &timer_name::is_of_step, &bot_timer::name);
+  };
+  if (turns_.size() < quick_steps && is_small && std::ranges::all_of(turns_, is_step_or_its_start))
+    return turns_.front().ended_at + context_.rules.step_outcome_delay_ms;
   const auto is_outcome = [](const ended_turn& each) {
     return std::ranges::any_of(each.turn.timers, &timer_name::is<timers::step_outcome>, &bot_timer::name);
   };

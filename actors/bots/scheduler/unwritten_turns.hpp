@@ -37,7 +37,8 @@ public:
   bool has_handled(const permalink& user, const bot_cause& cause) const;
   /// When they are to be proposed. The outcome of a step waits briefly, so that it shares a commit with the turn that
   /// it causes. So do turns that can wait, while many conversations are `ready`, because more turns will follow.
-  steady_ms write_at(std::size_t ready) const;
+  /// Continued steps wait in the same way, while they are fewer than the `quick_steps` that are about to end.
+  steady_ms write_at(std::size_t ready, std::size_t quick_steps) const;
 
   const ended_turn& push(ended_turn ended);
   ended_turn pop();

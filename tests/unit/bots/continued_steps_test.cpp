@@ -144,6 +144,23 @@ BOOST_AUTO_TEST_CASE(a_step_takes_at_most_15_row_writes_and_700_bytes_of_log) {
   BOOST_TEST(txn.last_with_prefix(storage::table::log::ref, {}).value().value.size() <= 700U);
 }
 
+BOOST_AUTO_TEST_CASE(a_quick_step_waits_only_briefly_for_those_of_other_actors) {
+  for (std::size_t who = 0; who < 3; ++who)
+    says(who, "a b c");
+  for (int number = 0; number < 3; ++number) {
+    run_step();
+    held.front().result.continued_ms = 0;
+    deliver_all();
+  }
+  run_step();
+  held.front().result.continued_ms = 0;
+  deliver_all();
+  BOOST_TEST(proposals.empty());
+  const auto before = entries;
+  advance(bot_rules{}.step_outcome_delay_ms);
+  BOOST_TEST(entries == before + 1);
+}
+
 BOOST_AUTO_TEST_CASE(below_level_5_no_turn_is_offered_and_the_journal_continues_afterwards) {
   continuing_stage s{4};
   s.says(0, "a b c d");
