@@ -58,7 +58,8 @@ class Hostile(unittest.TestCase):
         letters = self.letters()
         said = {harm: letters[victim.hex]["error"] for harm, victim in victims.items()}
         print(said, file=sys.stderr)
-        self.assertEqual({each["attempts"] for each in letters.values()}, {3})
+        attempts = {harm: letters[victim.hex]["attempts"] for harm, victim in victims.items()}
+        self.assertEqual(attempts, {**dict.fromkeys(victims, 3), "flood": 1})  # an exceeded limit is not retried
         self.assertIn("it always throws", said["throw"])
         self.assertIn("500 ms", said["hang"])
         self.assertRegex(said["leak"], "bad_alloc|500 ms")  # whichever comes first

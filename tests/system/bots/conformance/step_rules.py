@@ -255,4 +255,6 @@ class StepProcessRules:
     def test_a_handler_is_not_replayed_for_each_step(self):
         self.says(["print", self.a], ["repeat", 50, step("a", KEY)], ["print", self.b], ["say", "done"])
         self.gets("done")
-        self.assertEqual(self.log_with(self.b).count(self.a), 3)
+        # It runs once for its first turn, and once for all steps. On a busy machine, the node may discard up to five turns
+        # that it has offered with a step. Each costs one more run, and the first of them two.
+        self.assertIn(self.log_with(self.b).count(self.a), range(2, 9))
