@@ -11,9 +11,10 @@ import enum
 import functools
 import hashlib
 import json
-from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
+from types import BuiltinFunctionType, CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, Callable
 
+from .module_data import ModuleData
 from .protocol import Json
 
 MODULES_OF_VALUES = "datetime", "decimal", "fractions", "pathlib", "uuid"
@@ -41,6 +42,8 @@ class _Captures:
     def __init__(self, function: Callable[[str], Any]) -> None:
         self.values: dict[str, str] = collections.defaultdict(str)
         self.code: list[Any] = []
+        self.functions: list[FunctionType] = []
+        self.types: set[type] = set()  # of the values and objects
         self.objects: list[Any] = []  # whose contents are unknown
         self._followed: set[int] = set()
         self._add("function", function)
@@ -57,6 +60,7 @@ class _Captures:
         elif issubclass(kind, (ModuleType, BuiltinFunctionType, type)):
             self.code.append(value)
         else:
+            self.types.add(kind)
             try:
                 self.values[name] += _encode(value)
             except (TypeError, ValueError, AttributeError, RecursionError):
@@ -72,6 +76,7 @@ class _Captures:
         self._followed.add(id(function))
         code = function.__code__
         self.code.append(code)
+        self.functions.append(function)
         for name, cell in zip(code.co_freevars, function.__closure__ or ()):
             with contextlib.suppress(ValueError):  # the variable has no value yet
                 self._add(name, cell.cell_contents)
@@ -96,11 +101,27 @@ class _StepsOfOneName:
                 self._varying.add(name)
         self._differ_unseen |= list(map(id, step.code + step.objects)) != list(map(id, first.code + first.objects))
 
+    def _describe_module_data(self) -> list[Json]:
+        """A captured index shows the order of steps only while the data in which they look it up stays the same."""
+        first = self._first
+        namespaces = [each for each in first.code if not isinstance(each, (CodeType, BuiltinFunctionType))]
+        data = ModuleData([*first.functions, *namespaces, *first.types], _encode)
+        return [
+            {
+                "name": "global " + name,
+                "hash": hashlib.blake2b(_encode(texts).encode(), digest_size=12).hexdigest(),
+                "varies": name in data.structured,  # the new release must then have it too, under any name
+            }
+            for name, texts in data.texts.items()
+        ]
+
     def describe(self) -> Json:
         inputs = [
             {"name": name, "hash": values.hexdigest(), "varies": name in self._varying}
             for name, values in self._hashes.items()
         ]
+        if self._count > 1:
+            inputs += self._describe_module_data()
         # Steps with equal values may still find different ones in an object.
         is_identified = not self._differ_unseen and bool(self._varying or not self._first.objects)
         return {"count": self._count, "inputs": inputs, "identified": is_identified}
