@@ -25,6 +25,8 @@ std::string_view part_of(std::string_view fingerprint, std::size_t number) {
 
 /// Precedes the hash of a turn's messages, answers, timers, rows and state. Journals of 0.4.0 have none.
 constexpr char sent_mark = '+';
+/// Precedes the hash of how many UUIDs and random values a turn has drawn, if it has drawn any. It comes before that.
+constexpr char drawn_mark = '#';
 /// In `outside`: the earlier turns were recorded by another release.
 constexpr std::string_view moved_note = "signet:moved";
 
@@ -68,6 +70,21 @@ std::string hash_of_sent(const context::parts& turn) {
   }
   add_stored(sent, turn);
   return short_hash(sent);
+}
+
+/// With its mark. The next value of a generator identifies its position.
+std::string hash_of_drawn(const context::parts& turn) {
+  const auto next_of = [](randomness copy) { return copy(); };
+  const auto next = next_of(turn.random);
+  if (turn.uuids_made == 0 && !turn.device_random && next == next_of(randomness{turn.request.seed}))
+    return {};
+  std::string drawn;
+  add_field(drawn, std::to_string(turn.uuids_made));
+  add_field(drawn, std::to_string(next));
+  add_field(drawn, turn.device_random ? std::to_string(next_of(*turn.device_random)) : "");
+  if (const auto& library = turn.course.library_random) // draws in earlier turns advance it too
+    add_field(drawn, std::to_string(library->data.fptr - library->data.state));
+  return drawn_mark + short_hash(drawn);
 }
 
 std::string hash_of_asked(const context::parts& turn) {
@@ -127,12 +144,13 @@ void record_notes(context::parts& turn) {
 
 std::string fingerprint_of(const context::parts& turn) {
   const auto sent = hash_of_sent(turn);
-  return hash_of_asked(turn) + (sent.empty() ? "" : sent_mark + sent);
+  return hash_of_asked(turn) + hash_of_drawn(turn) + (sent.empty() ? "" : sent_mark + sent);
 }
 
 void check_fingerprint(const context::parts& turn, const past_turn& then) {
   const auto now = hash_of_asked(turn);
-  const auto asked = std::string_view{then.fingerprint}.substr(0, then.fingerprint.find(sent_mark));
+  const auto before_sent = std::string_view{then.fingerprint}.substr(0, then.fingerprint.find(sent_mark));
+  const auto asked = before_sent.substr(0, before_sent.find(drawn_mark));
   const auto differs = [&](std::size_t part) { return part_of(now, part) != part_of(asked, part); };
   const std::string cause = turn.course.has_lacked_rows     ? "; rows that it read were erased"
                             : turn.course.has_read_settings ? "; if a setting has changed, set it back and retry"
@@ -143,9 +161,11 @@ void check_fingerprint(const context::parts& turn, const past_turn& then) {
     throw error{"it sends other contents in a call or a tell" + cause};
   if (now.size() == asked.size() && differs(2))
     throw error{"it makes another HTTP request under the same name" + cause};
+  if (const auto drawn = before_sent.substr(asked.size()); !drawn.empty() && drawn != hash_of_drawn(turn))
+    throw error{"it draws another number of UUIDs or random values" + cause};
   // Another release may reword its messages, and an erasure removes what they were made from.
   const bool is_of_other_release = turn.course.now.moved || turn.course.at < turn.course.moved_at;
-  if (asked.size() == then.fingerprint.size() || is_of_other_release || turn.course.has_lacked_rows ||
+  if (before_sent.size() == then.fingerprint.size() || is_of_other_release || turn.course.has_lacked_rows ||
       turn.is_detached())
     return;
   if (const auto sent = hash_of_sent(turn); !sent.empty() && !then.fingerprint.ends_with(sent))

@@ -49,6 +49,7 @@ std::uint32_t draw_device_number(context::parts& turn) {
 std::int32_t draw_library_number(context::parts& turn) {
   if (!turn.course.library_random)
     seed_library_numbers(turn, read_u32(derive_from_seed(turn.request, "rand").raw.data()));
+  draw_device_number(turn); // the fingerprint counts a turn's draws by the position of that generator
   std::int32_t number = 0;
   random_r(&turn.course.library_random->data, &number);
   return number;

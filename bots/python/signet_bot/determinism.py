@@ -23,7 +23,7 @@ from .turn_sources import TurnSources
 
 NO_ENTROPY = (
     "a handler that can wait cannot use the system's entropy, because a replay would get other values; "
-    "create the secret in a step (c.run), or use a UUID"
+    "create the secret in a step (c.run), or use a UUID of version 4"
 )
 #: What these packages do is no part of the handler, and need not happen in every replay.
 EXEMPT_PACKAGES = frozenset({"logging", "importlib", "_frozen_importlib", "tempfile", "bdb"})

@@ -2,7 +2,9 @@
 
 A fingerprint has these parts, each of which is compared if both sides have it:
 
-    ASKED CONTENTS [REQUESTS] [+OUTPUTS]
+    ASKED CONTENTS [REQUESTS] [#DRAWS] [+OUTPUTS]
+
+DRAWS is there if the turn has drawn UUIDs or random values. If it was recorded, a replay must have it too.
 
 Stored data: the first three, and QUESTION in their place, must stay as the SDK of 0.4.0 computes them.
 """
@@ -23,6 +25,7 @@ DIVERGENCES = (
     "it sends other contents in a call or a tell",
     "it makes another HTTP request under the same name",
 )
+OTHER_DRAWS = "it draws another number of UUIDs or random values"
 OTHER_OUTPUTS = "it sends other messages, or stores other timers, rows or state"
 #: Is recorded with the first turn on another release, which may word the earlier messages differently.
 MOVED = {"name": "signet:moved", "answer": ""}
@@ -66,6 +69,8 @@ class Fingerprints:
         else:
             self._is_pinned = True
             text = self._digest_asked(names, suspension.shape())
+        if draws := execution.turn.summarise_draws():
+            text += " #" + _digest(draws)
         if not (self._is_pinned and execution.settings.is_reproducible):
             return text
         if not outputs.revision and state_text == "null":  # this keeps the usual turn between two steps short
@@ -103,9 +108,13 @@ class Fingerprints:
             return
         asked_then, had_outputs, outputs_then = then["fingerprint"].partition("+")
         asked, has_outputs, outputs = fingerprint.partition("+")
+        asked_then, _, draws_then = asked_then.partition("#")
+        asked, _, draws = asked.partition("#")
         for before, again, sentence in zip(asked_then.split(), asked.split(), DIVERGENCES):
             if before != again:
                 raise self._divergence(sentence)
+        if draws_then and draws.strip() != draws_then.strip():
+            raise self._divergence(OTHER_DRAWS)
         may_differ = self._has_lacked_rows or position < self._turns_of_other_releases
         if had_outputs and has_outputs and outputs != outputs_then and not may_differ:
             raise Error(OTHER_OUTPUTS)

@@ -38,6 +38,8 @@ class Turn:
         self.state = _load(self._initial_state)
         self.outputs = Outputs(cancellations)
         self.random: Any = None  # c.random, once it is used
+        self.shared_generator: random.Random | None = None  # of the module random, once this turn has used it
+        self.derived: dict[str, int] = {}  # how many values of each stream it has taken from its seed
         self.has_read_rows = self.is_in_effect = self.is_in_step = False
         #: The result that asks the node for what the turn needs.
         self.lacking: Json | None = None
@@ -104,6 +106,16 @@ class Turn:
         """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
         drawn = self.random.getstate() if type(self.random) is random.Random else None
         return repr(self.state), self.outputs.revision, drawn
+
+    def summarise_draws(self) -> list[Any]:
+        """How far it has advanced each source of UUIDs and random values. Empty: it has drawn nothing."""
+        if not (self.derived or self.shared_generator or self.random):
+            return []
+        generators = {"shared": self.shared_generator, "own": self.random}
+        positions = {name: each.getstate()[1][-1] for name, each in generators.items() if type(each) is random.Random}
+        if "own" in positions and self.random.getstate() == random.Random(self.request["seed"]).getstate():
+            del positions["own"]  # an effect, which a replay skips, may have accessed c.random
+        return sorted((self.derived | positions).items())
 
     def read_range(self, start: str, before: str, rows_max: int) -> Json:
         """A range of stored rows that includes the key `start`."""

@@ -6,7 +6,6 @@ import random
 import uuid
 
 from .execution import Execution
-from .turn import Turn
 
 GREGORIAN_TO_UNIX_100_NS = 0x01B21DD213814000  # RFC 4122, section 4.1.4
 MULTICAST_BIT = 1 << 40  # marks a node that is not a real address
@@ -18,8 +17,6 @@ class TurnSources:
     def __init__(self, execution: Execution) -> None:
         self._execution = execution
         self._generator: random.Random | None = None
-        self._counted_turn: Turn | None = None
-        self._counts: dict[str, int] = {}
 
     @property
     def is_in_effect(self) -> bool:
@@ -32,6 +29,7 @@ class TurnSources:
     def generator(self) -> random.Random:
         """It lasts for the invocation, so that random.seed() also applies after a wait."""
         self._generator = self._generator or random.Random(self.derive("random"))
+        self._execution.turn.shared_generator = self._generator
         return self._generator
 
     def uuid4(self) -> uuid.UUID:
@@ -50,8 +48,6 @@ class TurnSources:
     def derive(self, stream: str) -> bytes:
         """The next value of a stream: a hash of its position, with the seed of the turn as the key."""
         turn = self._execution.turn
-        if turn is not self._counted_turn:
-            self._counted_turn, self._counts = turn, {}
-        position = self._counts[stream] = self._counts.get(stream, 0) + 1
+        position = turn.derived[stream] = turn.derived.get(stream, 0) + 1
         key = bytes.fromhex(turn.request["seed"])
         return hashlib.blake2b(f"{stream} {position}".encode(), key=key, digest_size=32).digest()

@@ -23,7 +23,7 @@ type Callable = (...values: unknown[]) => unknown
 
 const NO_ENTROPY =
   "a handler that can wait cannot use the system's entropy, because a replay would get other values; " +
-  'create the secret in a step (c.run), or use a UUID'
+  'create the secret in a step (c.run), or use a UUID of version 4'
 
 const GENERATORS = [
   'randomBytes',

@@ -11,6 +11,9 @@ const DIFFERENCES = [
   'it sends other messages, or stores other timers, rows or state'
 ]
 const OUTPUT_PART = 3
+/** It is there if the turn has drawn any UUIDs or random values. If it was recorded, a replay must have it too. */
+const DRAWS_PART = 4
+const OTHER_DRAWS = 'it draws another number of UUIDs or random values'
 /** A part that is not compared. Missing parts at the end mean the same. */
 const OMITTED = '-'
 
@@ -31,17 +34,21 @@ export function fingerprintOf(step: Step, shape: string, covers: Coverage): stri
     if (step.requests.length > 0 && covers.requests) parts[2] = digest(step.requests)
   }
   if (covers.output) parts[OUTPUT_PART] = digestOfOutput(step, parts[0] ? mail : [])
+  if (step.draws.some((count) => count > 0)) parts[DRAWS_PART] = digest(step.draws)
   while (parts.at(-1) === OMITTED) parts.pop()
   return parts.join(' ')
 }
 
 export function findDifference(recorded: string, replayed: string, comparesOutput: boolean): string | undefined {
   const now = replayed.split(' ')
-  const index = recorded.split(' ').findIndex((part, at) => {
+  const before = recorded.split(' ')
+  const index = before.slice(0, DRAWS_PART).findIndex((part, at) => {
     const other = now[at] ?? OMITTED
     return part !== other && part !== OMITTED && other !== OMITTED
   })
-  return index === OUTPUT_PART && !comparesOutput ? undefined : DIFFERENCES[index]
+  if (index >= 0 && index < OUTPUT_PART) return DIFFERENCES[index]
+  if (before[DRAWS_PART] !== undefined && before[DRAWS_PART] !== now[DRAWS_PART]) return OTHER_DRAWS
+  return comparesOutput ? DIFFERENCES[index] : undefined
 }
 
 /** `covered` is the mail that the other parts describe. */

@@ -17,7 +17,8 @@ export class Step {
   hasReadRows = false
   /** The size of `outside`. It is computed for the first new effect. */
   recordedBytes?: number
-  readonly random: () => number
+  readonly #random: () => number
+  #numbersDrawn = 0
   #values?: TurnValues
 
   /** `stateBefore` is JSON. */
@@ -28,11 +29,22 @@ export class Step {
     this.outside = [...(request.outside ?? [])]
     if (request.key_id && !this.findRecorded(KEY_ID_RECORD))
       this.outside.push({ name: KEY_ID_RECORD, answer: request.key_id })
-    this.random = seededRandom(request.seed)
+    this.#random = seededRandom(request.seed)
   }
 
   get values(): TurnValues {
     return (this.#values ??= new TurnValues(this.request))
+  }
+
+  /** For `c.random`. */
+  random(): number {
+    this.#numbersDrawn++
+    return this.#random()
+  }
+
+  /** How many values the turn has drawn from each source of UUIDs and random numbers. */
+  get draws(): number[] {
+    return [this.#numbersDrawn, ...(this.#values?.counts ?? [0, 0])]
   }
 
   get state(): unknown {

@@ -14,6 +14,11 @@ export class TurnValues {
     this.#seed = seed
   }
 
+  /** How many numbers and UUIDs it has given. */
+  get counts(): number[] {
+    return [this.#numbers, this.#uuids]
+  }
+
   /** One hash gives four numbers of 53 bits. */
   random(): number {
     const at = (this.#numbers % 4) * 8

@@ -1,10 +1,11 @@
 """The rules for handlers that can wait: every replay sees the same values, or fails before a service is called."""
 import uuid
 
-from tests.system.bots.conformance.scenario import PAY, RELEASE, SAY, SEND, Scenario
+from tests.system.bots.conformance.scenario import BRIEF, FORCE, PAY, RELEASE, SAY, SEND, Scenario
 
 NAP = ["one", [["sleep", 1]]]
 NO_ENTROPY = "cannot use the system's entropy"
+OTHER_DRAWS = "another number of UUIDs or random values"
 
 
 def step(name, work):
@@ -48,6 +49,18 @@ class DeterminismRules(Scenario):
         self.env.move()
         self.env.configure(self.b, "set")
         self.gets("2")
+
+    def test_a_release_that_draws_more_or_fewer_values_fails_before_the_next_request(self):
+        more, fewer = (["only", "2", ["uuid"]], ["uuid"]), (["only", "1", ["random"]],)
+        for key, draws in (self.a, more), (self.b, fewer):
+            self.says(["tell", key, [*draws, NAP, ["only", "1", ["fail", "bug"]], PAY], BRIEF])
+        letters = [self.letter("bug", key) for key in (self.a, self.b)]
+        self.env.deploy("2")
+        for key, letter in zip((self.a, self.b), letters):
+            self.is_refused(OTHER_DRAWS, self.env.retry, letter)
+            self.env.retry(letter, FORCE)
+            self.letter(OTHER_DRAWS, key)
+        self.assertEqual(self.requests("ok"), [])
 
     def test_a_changed_setting_applies_to_a_suspended_handler_without_steps(self):
         self.env.configure(self.a, "old")
