@@ -11,6 +11,7 @@ from .invocation import Invocation
 from .journal import read_past_turns
 from .protocol import HOUR_MS, Json, is_answer
 from .routing import Handlers
+from .step_closures import ContentSnapshot
 from .steps import Attempt
 from .turn import Turn
 from .wrapped_state import SUSPENDED_IN_STATE, ends_call_in_state
@@ -32,7 +33,7 @@ class Runner:
     def turn(self, request: Json) -> Json:
         if "step" in request:
             attempt = self.prepare_step(request)
-            out = attempt if isinstance(attempt, dict) else attempt.run(lambda progress: None)
+            out = attempt if isinstance(attempt, dict) else _run_watched(attempt)
         else:
             run = Run(request)
             out = run.perform(self._run_turn, request, run.is_verbose)
@@ -169,6 +170,15 @@ class Runner:
         counts_attempts = "attempts" in policy or "attempts_max" in self._manifest
         policy.setdefault("retry_ms", 0 if counts_attempts else 12 * HOUR_MS)
         return policy
+
+
+def _run_watched(attempt: Attempt) -> Json:
+    """For a test environment, which has the time to compare all that the step's variables hold."""
+    contents = ContentSnapshot(attempt.step.variables)
+    out = attempt.run(lambda progress: None)
+    if contents.has_changed() and not attempt.invocation.has_altered_context:
+        attempt.invocation.note_alteration(assigning_step=attempt.step.name)
+    return out
 
 
 def _asks_node(result: Json) -> bool:

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import functools
-from types import CellType, FrameType, FunctionType
+from types import CellType, FrameType, FunctionType, SimpleNamespace
 from typing import Any, Callable
 
 from .errors import Error, frame_of_caller, place_of_caller
@@ -44,6 +44,42 @@ class VariableSnapshot:
 
     def was_resized(self) -> bool:
         return any(_length_of(value) != length for _, value, length in self._values)
+
+
+class ContentSnapshot:
+    """Notices any change in the lists, dictionaries, sets and dataclasses that a step's variables hold, at any depth."""
+
+    def __init__(self, variables: list[CellType]) -> None:
+        self._contents: dict[int, tuple[Any, list[Any]]] = {}
+        pending = [value for cell in variables for value in _parts_of(cell)]
+        while pending:
+            value = pending.pop()
+            if id(value) not in self._contents and (items := _items_of(value)) is not None:
+                self._contents[id(value)] = value, items
+                pending += items
+
+    def has_changed(self) -> bool:
+        return not all(_are_same(items, _items_of(value) or []) for value, items in self._contents.values())
+
+
+def _items_of(value: Any) -> list[Any] | None:
+    kind = type(value)
+    if issubclass(kind, dict):
+        return [*value, *value.values()]
+    if issubclass(kind, (list, tuple, set, bytearray)):
+        return list(value)
+    if kind is SimpleNamespace:
+        return _items_of(vars(value))
+    if hasattr(kind, "__dataclass_fields__"):
+        return [getattr(value, name, None) for name in getattr(kind, "__dataclass_fields__")]
+    return None
+
+
+def _are_same(before: list[Any], now: list[Any]) -> bool:
+    return len(before) == len(now) and all(
+        old is new or (type(old) is type(new) and type(old) in (str, bytes, int, float) and old == new)
+        for old, new in zip(before, now)
+    )
 
 
 def _length_of(value: Any) -> int:

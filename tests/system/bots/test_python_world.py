@@ -9,6 +9,31 @@ from tests.system.bots.juggler import bot
 from signet_testing import World
 from signet_testing.engine import Engine
 
+PAYROLL = """
+import functools, logging, signet_bot
+bot, log, URL = signet_bot.Bot("payroll"), logging.getLogger("payroll"), "https://old.invalid/"
+
+class Payee:
+    AMOUNTS = [10, 20]
+    def __init__(self, name): self.name = name
+    def amount(self, index): return self.AMOUNTS[index]
+
+PEOPLE = [Payee(name) for name in ("ann", "bob")]
+
+@functools.cache
+def find(index): return PEOPLE[index]
+
+def pay(index):
+    log.debug("paying")
+    return [URL, find(index).name, find(index).amount(index)]
+
+@bot.on("text")
+async def pay_all(c):
+    for index in range(2):
+        await c.run("pay", lambda key: pay(index))
+    await c.sleep(1000)
+"""
+
 
 class PythonWorld(unittest.TestCase):
     def test_calls_count_once_in_any_order(self):
@@ -129,6 +154,42 @@ class PythonWorld(unittest.TestCase):
             alice = World(careless).user("alice")
             alice.sends(steps)
             self.assertRaisesRegex(AssertionError, "a step of alice changed a variable of its handler", alice.got)
+
+    def test_a_change_that_only_a_later_step_reads_is_reported(self):
+        careless = signet_bot.Bot("careless")
+
+        @careless.on("text")
+        async def buy(c):
+            order = {"payment": {"receipt": None}}
+            await c.run("first", lambda key: 1)
+            await c.run("charge", lambda key: order["payment"].update(receipt="R1"))
+            await c.run("ship", lambda key: bool(order))
+            c.reply("shipped")
+
+        alice = World(careless).user("alice")
+        alice.sends("go")
+        self.assertRaisesRegex(AssertionError, 'the step "charge" changed a variable of its handler', alice.got)
+
+    def test_steps_of_one_name_move_only_if_the_module_level_data_that_they_reach_is_unchanged(self):
+        def load(*change):
+            module = {"__name__": "payroll"}
+            exec(PAYROLL.replace(*change), module)
+            return module["bot"]
+
+        for before, after, refusal in (
+            ('"ann", "bob"', '"bob", "ann"', "another value of .*PEOPLE"),
+            ("[10, 20]", "[20, 10]", "another value of .*AMOUNTS"),
+            ("old.invalid", "new.invalid", None),
+            ("[URL, ", "[URL, 'fixed', ", None),
+        ):
+            world = World(load("", ""))
+            world.user("alice").sends("go")
+            world.settle()
+            world.deploys(load(before, after))
+            if refusal:
+                self.assertRaisesRegex(AssertionError, refusal, world.moves)
+            else:
+                world.moves()
 
     def test_a_missing_or_older_program_is_named_with_the_next_step(self):
         for program, error in ("/nowhere/signet", "cannot find the program /nowhere/signet"), ("false", "has ended"):

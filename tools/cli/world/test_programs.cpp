@@ -23,6 +23,11 @@ bool suspends(const bots::turn_result& result) {
          result.journal->what == bots::journal_update::kind::suspend;
 }
 
+bool has_output(const bots::turn_result& result) {
+  return result.state || !result.messages.empty() || !result.mail.empty() || !result.timers.empty() ||
+         !result.rows.empty();
+}
+
 /// Its effects are not repeated.
 program_run with_outside_calls(program_run run, const bots::turn_result& result) {
   run.request.outside = result.outside;
@@ -141,7 +146,10 @@ bots::turn_result test_programs::run(const program_run& run) {
 }
 
 bots::turn_result test_programs::run_step(const program_run& run) {
-  return run_in(&copies_of_steps_[{run.request.bot, run.request.user}], run, {{"call", "turn"}});
+  auto& copies = copies_of_steps_[{run.request.bot, run.request.user}];
+  if (std::exchange(copies.has_wait_ended, false) && run.journal.length < cached_journal_min)
+    copies.earlier.push_back(std::exchange(copies.newest, {}));
+  return run_in(&copies.newest, run, {{"call", "turn"}});
 }
 
 void test_programs::check_copy_of_steps(const program_run& run, const bots::turn_result& replayed) {
@@ -149,13 +157,26 @@ void test_programs::check_copy_of_steps(const program_run& run, const bots::turn
   const auto found = copies_of_steps_.find(whose);
   if (found == copies_of_steps_.end())
     return;
-  if (found->second.seen == 0 || found->second.seen > run.journal.length || run.request.given_up)
+  auto& copies = found->second;
+  if (copies.newest.seen == 0 || copies.newest.seen > run.journal.length || run.request.given_up)
     return drop_copy_of_steps(whose);
   if (replayed.journal && (replayed.journal->continues || replayed.journal->what == bots::journal_update::kind::keep))
     return;
-  const auto result = run_in(&found->second, run, {{"call", "check"}});
-  if (found->second.seen == 0)
+  check_copy(copies.newest, run, replayed);
+  copies.has_wait_ended = true;
+  // An earlier copy compares the turns that it has skipped with their fingerprints when it catches up.
+  const bool is_last_short_turn = run.journal.length + 1 >= cached_journal_min;
+  if (has_output(replayed) || !suspends(replayed) || is_last_short_turn)
+    for (auto& copy : copies.earlier)
+      check_copy(copy, run, replayed);
+  if (is_last_short_turn)
+    drop(copies.earlier);
+  if (copies.newest.seen == 0)
     drop_copy_of_steps(whose);
+}
+
+void test_programs::check_copy(cached_copy& copy, const program_run& run, const bots::turn_result& replayed) {
+  const auto result = run_in(&copy, run, {{"call", "check"}});
   if (const auto difference = compare_runs(replayed, result))
     throw failure{"a step of " + run.owner +
                   " changed a variable of its handler; return the value as its result instead. Otherwise the handler "
@@ -172,16 +193,23 @@ void test_programs::drop(cached_copy& copy) {
     dropped_[dropped.program].push_back(dropped.key);
 }
 
+void test_programs::drop(std::vector<cached_copy>& copies) {
+  for (auto& copy : std::exchange(copies, {}))
+    drop(copy);
+}
+
 void test_programs::drop_copy_of_steps(const actor_key& whose) {
-  if (auto found = copies_of_steps_.extract(whose))
-    drop(found.mapped());
+  if (auto found = copies_of_steps_.extract(whose)) {
+    drop(found.mapped().newest);
+    drop(found.mapped().earlier);
+  }
 }
 
 void test_programs::forget_copies() {
   for (auto& [key, each] : std::exchange(journals_, {}))
     drop(each.copy);
-  for (auto& [whose, copy] : std::exchange(copies_of_steps_, {}))
-    drop(copy);
+  while (!copies_of_steps_.empty())
+    drop_copy_of_steps(copies_of_steps_.begin()->first);
 }
 
 void test_programs::forget_host(const permalink& bot, std::uint64_t host) {

@@ -2,8 +2,8 @@
 // Runs turns, steps and queries in the test's process, and checks that handlers are deterministic.
 //
 // A node lets a program cache every suspended handler. Here a short journal is replayed in every turn, so that a test
-// notices a handler that behaves differently each time. Steps do run in a cached copy. That copy also gets the turn
-// that ends their wait, and its result must equal that of the replay.
+// notices a handler that behaves differently each time. The steps of one wait run in a new copy, and so see what they
+// would see after a crash. That copy also gets later turns, and its results must equal those of the replay.
 
 #include "signet/turn.hpp"
 #include "tools/cli/world/test_process.hpp"
@@ -52,6 +52,11 @@ private:
     std::shared_ptr<std::vector<bots::journal_step>> turns;
     cached_copy copy{};
   };
+  struct copies_of_steps {
+    cached_copy newest{};
+    bool has_wait_ended = false;        ///< the one whose steps have run in `newest`
+    std::vector<cached_copy> earlier{}; ///< only while the journal is short
+  };
   struct finished_turn {
     program_run run;
     bots::turn_result result;
@@ -64,13 +69,15 @@ private:
   bots::turn_result run_in(cached_copy* copy, const program_run& run, const json& header);
   bots::turn_result run_step(const program_run& run);
   void check_copy_of_steps(const program_run& run, const bots::turn_result& replayed);
+  void check_copy(cached_copy& copy, const program_run& run, const bots::turn_result& replayed);
   void drop(cached_copy& copy);
+  void drop(std::vector<cached_copy>& copies);
   void drop_copy_of_steps(const actor_key& whose);
 
   test_process& test_;
   const wall_ms& now_;
   std::map<journal_key, cached_journal> journals_;
-  std::map<actor_key, cached_copy> copies_of_steps_;
+  std::map<actor_key, copies_of_steps> copies_of_steps_;
   std::map<std::uint64_t, std::vector<std::uint64_t>> dropped_; // the keys that each program has yet to be told
   std::vector<finished_turn> finished_;
 };
