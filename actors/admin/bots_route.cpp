@@ -4,6 +4,7 @@
 #include "actors/admin/invocation_queries.hpp"
 #include "actors/admin/program_uploads.hpp"
 #include "actors/admin/release_check.hpp"
+#include "actors/admin/shared_step_names.hpp"
 #include "actors/admin/timer_display.hpp"
 #include "actors/bots/bot_runner.hpp"
 #include "actors/bots/dispatch/rendezvous.hpp"
@@ -280,9 +281,11 @@ private:
     auto out = check_release(target, [&](const release_check& with) { return with.check_retry(letter); });
     if (out || out.error().code == ec::behind)
       return out;
+    const auto advice =
+        out.error().context.ends_with(unproven_step_order) ? advice_for_shared_names : api::advice_for_mismatch;
     return fail_explained(ec::version_conflict, "dead letter " + std::to_string(letter.number) +
                                                     " cannot be retried on release " + to_string(target) + ": " +
-                                                    out.error().context + "; " + std::string{api::advice_for_mismatch});
+                                                    out.error().context + "; " + std::string{advice});
   }
 
   /// Moves as many as it can check within the time of one request.

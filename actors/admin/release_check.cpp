@@ -1,5 +1,6 @@
 #include "actors/admin/release_check.hpp"
 
+#include "actors/admin/shared_step_names.hpp"
 #include "actors/bots/records/turn_checkpoints.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
@@ -43,8 +44,8 @@ status compare_steps(const bots::checked_operation* before, const bots::checked_
       is_shown = is_shown && std::ranges::count(now.inputs, hash, &bots::text_map::value_type::second) > 0;
   }
   if (now.count > 1 && !is_shown)
-    return refuse_release(std::to_string(now.count) + " steps have the name " + quote_name(now.name) +
-                          ", and the replay cannot show that they keep their order");
+    return refuse_release(std::to_string(now.count) + " steps have the name " + quote_name(now.name) + ", and " +
+                          std::string{unproven_step_order});
   return {};
 }
 

@@ -72,8 +72,8 @@ class Packing(WithProject):
         self.assertEqual(says("Ada"), ["Hello, Ada"])
         replay = ("replay", "--bot", "plain", "--user", says.who)
         self.write({"word.txt": "Welcome"})
-        self.assertIn("1 turns, 0 differ", self.shown(*replay))
-        self.assertIn("1 turns, 1 differ", self.shown(*replay, "--program", project))
+        self.assertIn("1 turn, 0 differ", self.shown(*replay))
+        self.assertIn("1 turn, 1 differ", self.shown(*replay, "--program", project))
 
     @unittest.skipUnless(shutil.which("node", path="/usr/bin:/usr/local/bin"), "needs Node.js")
     def test_javascript_with_a_linked_package_and_as_a_single_module(self) -> None:

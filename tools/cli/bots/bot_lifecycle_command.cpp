@@ -1,9 +1,11 @@
 // signet bot move, signet bot cancel, signet bot remove.
+#include "actors/admin/shared_step_names.hpp"
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
 #include "tools/cli/client_library.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <unistd.h>
 
@@ -41,7 +43,10 @@ void print_moved(const admin::bots::moved_invocations& all, const common_flags& 
     out["refused"].push_back({{"actor", each.actor}, {"reason", each.reason}});
     std::cerr << "signet: " << each.actor << " was not moved: " << each.reason << "\n";
   }
-  if (!all.refused.empty())
+  const auto shares_names = [](const auto& each) { return each.reason.ends_with(unproven_step_order); };
+  if (std::ranges::any_of(all.refused, shares_names))
+    std::cerr << "signet: where steps share a name, " << advice_for_shared_names << "\n";
+  if (!std::ranges::all_of(all.refused, shares_names))
     std::cerr << "signet: to move these invocations, " << admin::bots::advice_for_mismatch << "\n";
   if (common.json)
     print(out);

@@ -10,6 +10,7 @@
 #include "signet/bot.hpp"
 #include "signet/difference.hpp"
 #include "signet/turn_json.hpp"
+#include "step_rules.hpp"
 #include "storage/tables/tables.hpp"
 #include "storage/views/read.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
@@ -125,13 +126,25 @@ result<where> open(const replay_flags& flags, const common_flags& common) {
   return where{std::move(*store), *bot, *user, is_encrypted};
 }
 
+std::string count_turns(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " turn" : " turns"); }
+
+std::string describe(const bots::actor_mail& mail) {
+  if (mail.cancels)
+    return "cancellation";
+  if (mail.actor.starts_with(bots::step_sender))
+    return "outcome of a step";
+  if (mail.actor == bots::signal_sender)
+    return "signal " + mail.type;
+  return (mail.answers() ? "answer of " : mail.type + " from ") + readable_key(mail.actor);
+}
+
 std::string describe(const bots::turn_cause& cause) {
   if (const auto* message = std::get_if<bots::message_arrived>(&cause))
     return "message " + to_string(message->position) + " (" + message->type + ")";
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
     return "timer " + timer->name;
   if (const auto* mail = std::get_if<bots::actor_mail>(&cause))
-    return mail->cancels ? "cancellation" : (mail->answers() ? "answer of " : mail->type + " from ") + readable_key(mail->actor);
+    return describe(*mail);
   if (const auto* sealed = std::get_if<bots::message_sealed>(&cause))
     return "seal of " + sealed->message.hex();
   return std::get<bots::presence_changed>(cause).online ? "came online" : "went offline";
@@ -204,6 +217,8 @@ private:
       return "this program differs from the one that ran, and gives this result every time: the change is in its code";
     if (std::ranges::any_of(turn.request.config, [](const auto& each) { return each.second == secret_shown; }))
       return "it uses a secret outside of c.effect() and c.http(), and replays are given none; or it keeps state in a global or a static";
+    if (!turn.request.journal.empty())
+      return "a step changed a variable of its handler: return the value as its result; or it keeps state in a global or a static: use c.state()";
     return "it keeps state between turns, in a global or a static: use c.state()";
   }
 
@@ -321,7 +336,7 @@ int replay(const replay_flags& flags, const common_flags& common) {
   if (flags.gdb)
     return debug(again, *last);
   if (!common.json)
-    std::cout << turns << " turns, " << differ << " differ\n";
+    std::cout << count_turns(turns) << ", " << differ << " differ\n";
   return differ == 0 ? exit_good : exit_refused;
 }
 
@@ -347,7 +362,7 @@ int capture(const replay_flags& flags, const common_flags& common) {
   if (common.json)
     print({{"turns", turns}, {"file", flags.out}});
   else
-    std::cout << turns << " turns are in " << flags.out << ", with the contents of their messages; protect the file accordingly\n";
+    std::cout << count_turns(turns) << (turns == 1 ? " is in " : " are in ") << flags.out << ", with the contents of their messages; protect the file accordingly\n";
   return exit_good;
 }
 

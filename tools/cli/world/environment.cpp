@@ -2,6 +2,7 @@
 
 #include "actor_json.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/shared_step_names.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/requests/client_access.hpp"
 #include "net/download_rules.hpp"
@@ -269,7 +270,11 @@ json environment::deploy(const json& arguments) {
 
 namespace {
 
-constexpr const char* advice_for_mismatch = "deploy a release that matches, or set the option force";
+std::string advice_for(std::string_view reasons) {
+  return reasons.find(unproven_step_order) == std::string_view::npos
+             ? "deploy a release that matches, or set the option force"
+             : "give steps distinct names, or set the option force";
+}
 
 bool is_forced(const json& arguments) { return arguments.value("force", false); }
 
@@ -286,7 +291,7 @@ json environment::move(const json& arguments) {
       node_.must_append(bot_ordered_entry({bot.id(), order_kind::move, value(target), user}), "the move");
   }
   if (!refusals.empty())
-    throw failure{refusals + advice_for_mismatch};
+    throw failure{refusals + advice_for(refusals)};
   return {};
 }
 
@@ -351,7 +356,8 @@ json environment::retry(const json& arguments) {
   if (find_retry_error(node_.log.committed(), bot.id(), letter))
     return {};
   if (const auto checked = is_forced(arguments) ? status{} : node_.check_of_newest(bot).check_retry(letter); !checked)
-    throw failure{"the dead letter cannot be retried: " + checked.error().context + "; " + advice_for_mismatch};
+    throw failure{"the dead letter cannot be retried: " + checked.error().context + "; " +
+                  advice_for(checked.error().context)};
   node_.must_append(bot_ordered_entry({bot.id(), order_kind::retry, letter.number, {}}), "the retry");
   return {};
 }

@@ -361,6 +361,7 @@ class RealNode:
             done = self.node.signet(*words, check=False)
             has_passed = done.returncode == 0 or (not only and "no turn to replay" in done.stderr)
             assert has_passed and "differs" not in done.stdout, done.stdout + done.stderr
+            assert "answer of signet:s" not in done.stdout, "steps and signals have their own labels:\n" + done.stdout
 
     @staticmethod
     def options_for(actor):

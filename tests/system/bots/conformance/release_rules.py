@@ -124,7 +124,7 @@ class ReleaseRules(Scenario):
         self.says(["tell", self.a, [pay, pay, ["only", "1", ["fail", "bug"]], RELEASE, SEND], BRIEF])
         letter = self.letter("bug")
         self.env.deploy("2")
-        self.is_refused("2 steps have the name", self.env.retry, letter)
+        self.is_refused("2 steps have the name.*distinct names", self.env.retry, letter)
         self.env.retry(letter, FORCE)
         self.gets("2")
 
