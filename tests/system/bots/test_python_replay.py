@@ -206,8 +206,16 @@ class CachedHandlers(unittest.TestCase):
         outside = [{"name": "note", "answer": ""}, {"name": "rate", "answer": "200\n\n"}]
         answer = {"kind": "answer", "actor": "box/a", "call": 1, "type": "text", "text": "", "id": "ab"}
         journal = [
-            {"request": json.dumps(request(1, "go", outside=outside)), "awaits": "/box/a", "fingerprint": "7a062adfa3be 00fc057a3dbb ffd3ed8fb1c4"},
-            {"request": json.dumps(request(2, mail=answer)), "awaits": "signet:wait", "fingerprint": "11aea6b09946 f48212d320c4"},
+            {
+                "request": json.dumps(request(1, "go", outside=outside)),
+                "awaits": "/box/a",
+                "fingerprint": "7a062adfa3be 00fc057a3dbb ffd3ed8fb1c4",
+            },
+            {
+                "request": json.dumps(request(2, mail=answer)),
+                "awaits": "signet:wait",
+                "fingerprint": "11aea6b09946 f48212d320c4",
+            },
         ]
         result = bot_of(handler).turn({"id": 3, "step": 1, "journal": journal})
         self.assertEqual(result["mail"][0]["text"], "56b5fd62b134868fd8f4524f8804ef61")
