@@ -166,7 +166,7 @@ void workload::cancel_invocation(const read_txn& txn) {
           [this](const entry_result& said) { world_.count(happening::cancelled_by_operator, said.code == ec::ok); });
 }
 
-/// Only between releases of one version, which can resume each other's journals.
+/// Only to a release that can resume the journal: the same one, or its repair. The order bypasses the node's check.
 void workload::move_invocations(const read_txn& txn) {
   const auto bot = identity().id();
   const auto pins = read_pins(txn, bot);
@@ -175,7 +175,7 @@ void workload::move_invocations(const read_txn& txn) {
   const auto& [from, actors] = *std::next(pins.begin(), static_cast<std::ptrdiff_t>(how_.below(pins.size())));
   std::vector<log_index> targets;
   for (const auto& each : read_releases(txn, bot))
-    if (each.index != from && find_version(txn, each.index).front() == find_version(txn, from).front())
+    if (each.index != from && find_version(txn, from).starts_with(find_version(txn, each.index)))
       targets.push_back(each.index);
   if (targets.empty())
     return;
