@@ -2,6 +2,7 @@
 
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/letter_orders.hpp"
 #include "actors/admin/program_uploads.hpp"
 #include "actors/admin/release_check.hpp"
 #include "actors/admin/shared_step_names.hpp"
@@ -99,8 +100,8 @@ public:
         .on(api::pause, &answering::order, this, kind::pause)
         .on(api::resume, &answering::order, this, kind::resume)
         .on(api::hand_over, &answering::order, this, kind::hand_over)
-        .on(api::retry, &answering::order, this, kind::retry)
-        .on(api::drop, &answering::order, this, kind::drop)
+        .on(api::retry, &answering::retry, this, false)
+        .on(api::drop, &answering::drop, this)
         .answer();
   }
 
@@ -237,6 +238,9 @@ private:
       out.back().can_retry = !retry_error;
       if (retry_error != each.row.error)
         out.back().retry_error = retry_error;
+      out.back().caller_waits = find_caller_state(txn_, who_, each) == caller_state::waits;
+      if (!retry_error)
+        out.back().needs_force = find_need_for_force(*route_.store, who_, each);
     }
     return out;
   }
@@ -245,28 +249,55 @@ private:
   // ----------------------------------------------------------------------------------------------------------
 
   result<api::applied> order(bot_order_given::kind what, const api::control_request& asked) {
-    using kind = bot_order_given::kind;
-    bot_order_given given;
-    given.bot = who_;
-    given.user = id<permalink>(asked.user);
-    given.number = asked.letter;
+    const bot_order_given given{who_, what, 0, id<permalink>(asked.user)};
     if (given.user.is_zero() && !asked.user.empty())
       return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was changed");
-    given.what = what;
-    if ((what == kind::retry || what == kind::drop) && given.number == 0)
+    return propose(bot_ordered_entry(given), given.user.is_zero() ? "the bot" : "this user");
+  }
+
+  result<api::applied> drop(const api::control_request& asked) {
+    if (asked.letter == 0)
       return fail(ec::configuration, "specify the dead letter by its number");
-    const auto letter = what == kind::retry ? storage::find_dead_letter(txn_, who_, given.number) : std::nullopt;
-    if (const auto why = letter ? find_retry_error(*route_.store, who_, {given.number, *letter}) : std::nullopt)
-      return fail(ec::configuration, "dead letter " + std::to_string(given.number) + " cannot be retried: " + *why);
-    if (const auto checked = letter && !asked.force ? check_retry({given.number, *letter}) : status{}; !checked)
-      return tl::make_unexpected(checked.error());
-    return propose(bot_ordered_entry(given), given.number != 0      ? "dead letter " + std::to_string(given.number)
-                                             : given.user.is_zero() ? "the bot"
-                                                                    : "this user");
+    return propose(bot_ordered_entry(plan_drop(txn_, who_, asked.letter)),
+                   "dead letter " + std::to_string(asked.letter));
+  }
+
+  result<api::applied> retry(bool cancels, const api::control_request& asked) {
+    if (asked.letter == 0)
+      return fail(ec::configuration, "specify the dead letter by its number");
+    const auto subject = "dead letter " + std::to_string(asked.letter);
+    const auto letter = storage::find_dead_letter(txn_, who_, asked.letter);
+    if (!letter)
+      return fail(ec::not_found, subject);
+    const auto target = storage::find_bot(txn_, who_)->release;
+    const auto orders = check_release(target, [&](const release_check& with) {
+      return plan_retry(with, {asked.letter, *letter}, {.cancels = cancels, .is_forced = asked.force});
+    });
+    if (!orders)
+      return tl::make_unexpected(
+          explain_refused_retry(orders.error(), subject + " cannot be " + (cancels ? "cancelled" : "retried"), target));
+    result<api::applied> out;
+    for (const auto& each : *orders)
+      out = out.and_then([&](const auto&) { return propose(bot_ordered_entry(each), subject); });
+    return out;
+  }
+
+  /// `signet bot retry --all` continues after version_conflict.
+  static error explain_refused_retry(const error& why, const std::string& refusal, log_index target) {
+    if (why.code == ec::behind)
+      return why;
+    if (why.code == ec::configuration)
+      return fail(why.code, refusal + ": " + why.context).value();
+    if (why.code == ec::not_authorized)
+      return fail_explained(ec::version_conflict, refusal + ": " + why.context).value();
+    const auto advice = why.context.ends_with(unproven_step_order) ? advice_for_shared_names : api::advice_for_mismatch;
+    return fail_explained(ec::version_conflict, refusal + " on release " + to_string(target) + ": " + why.context +
+                                                    "; " + std::string{advice})
+        .value();
   }
 
   template <class Check>
-  status check_release(log_index target, const Check& check) {
+  std::invoke_result_t<Check, release_check> check_release(log_index target, const Check& check) {
     const auto run = [&](log_index release, bots::turn_request request) {
       return route_.replays->run(who_, release, std::move(request), bots_timeout);
     };
@@ -274,18 +305,6 @@ private:
     if (out || out.error().code != ec::behind)
       route_.replays->forget_results(who_);
     return out;
-  }
-
-  status check_retry(const storage::dead_letter_found& letter) {
-    const auto target = storage::find_bot(txn_, who_)->release;
-    auto out = check_release(target, [&](const release_check& with) { return with.check_retry(letter); });
-    if (out || out.error().code == ec::behind)
-      return out;
-    const auto advice =
-        out.error().context.ends_with(unproven_step_order) ? advice_for_shared_names : api::advice_for_mismatch;
-    return fail_explained(ec::version_conflict, "dead letter " + std::to_string(letter.number) +
-                                                    " cannot be retried on release " + to_string(target) + ": " +
-                                                    out.error().context + "; " + std::string{advice});
   }
 
   /// Moves as many as it can check within the time of one request.
@@ -336,11 +355,15 @@ private:
   }
 
   result<api::applied> cancel(const api::control_request& asked) {
+    if (asked.letter != 0)
+      return retry(true, asked);
     const auto user = id<permalink>(asked.user);
     if (user.is_zero())
       return fail(ec::configuration, "'" + asked.user + "' is not a permalink; nothing was cancelled");
     bot_order_given order{who_, bot_order_given::kind::cancel, 0, user};
     order.step = find_turn_to_abort(txn_, who_, user);
+    if (asked.force && order.step == 0 && storage::find_level(txn_) >= storage::level_of_outcomes)
+      order.what = bot_order_given::kind::interrupt;
     const auto answer = propose_and_wait(*route_.system, route_.replica, bot_ordered_entry(order), true);
     return answer.and_then([&](const entry_result& applied) {
       return explain_cancellation(route_.store->read(), who_, user, applied.code).map([&] {

@@ -1,8 +1,6 @@
 #include "actors/admin/invocation_queries.hpp"
 
 #include "actors/bots/scheduler/actor_turns.hpp"
-#include "actors/bots/stored_bot.hpp"
-#include "invocation_rules.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
@@ -11,14 +9,6 @@
 
 namespace signet {
 namespace {
-
-journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user,
-                       const storage::invocation_row& invocation) {
-  const journal_owner owner{bot, user, storage::find_actor_name(txn, bot, user)};
-  return load_journal(owner, invocation, [&](const std::string& from, const auto& visit) {
-    storage::scan_actor_rows(txn, {bot, user, from}, visit);
-  });
-}
 
 /// Calls `visit` with the actor of each row that this bot has in the table.
 template <class Table>
@@ -33,6 +23,14 @@ void each_actor_in(const storage::read_txn& txn, const permalink& bot, permalink
 }
 
 } // namespace
+
+journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                       const storage::invocation_row& invocation) {
+  const journal_owner owner{bot, user, storage::find_actor_name(txn, bot, user)};
+  return load_journal(owner, invocation, [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(txn, {bot, user, from}, visit);
+  });
+}
 
 void show_pins(const storage::read_txn& txn, const permalink& bot, std::vector<admin::bots::release_entry>& releases) {
   constexpr std::size_t names_max = 10;
@@ -81,35 +79,6 @@ void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
   const auto steps = stored_journal(txn, bot, found.row.user, invocation).steps;
   for (const auto& step : std::span{steps}.last(std::min(steps.size(), awaits_shown_max)))
     letter.awaited.push_back(step.awaits);
-}
-
-std::optional<std::string> find_retry_error(const storage::environment& store, const permalink& bot,
-                                            const storage::dead_letter_found& letter) {
-  if (bots::is_rejection(letter.row.error))
-    return letter.row.error;
-  if (letter.row.error == bots::killed_error && letter.row.cause.timer.is<timers::cancellation>())
-    return "the kill has ended its wait; check what it has done, and drop this letter. A new request repeats its "
-           "finished steps";
-  if (letter.row.cause.what == bot_cause::kind::sealed)
-    return std::nullopt;
-  auto cause = letter.row.cause;
-  cause.letter = letter.number;
-  const auto& user = letter.row.user;
-  auto content = stored_bot{store, bot, {}}.content_of(user, cause, false);
-  const auto txn = store.read();
-  const auto invocation =
-      storage::find_invocation_of_letter(txn, bot, user, letter.number).value_or(storage::invocation_row{});
-  const bool has_journal = invocation.steps > 0;
-  const auto steps = stored_journal(txn, bot, user, invocation).steps;
-  if (has_journal && is_tell_or_call(cause))
-    content.what = bots::as_signal(std::get<bots::actor_mail>(content.what), 0);
-  const auto start =
-      bots::decide_turn_start(content.what, {.is_retry = true,
-                                             .is_deadline = has_journal && cause.timer.is<timers::wait_deadline>(),
-                                             .has_journal = has_journal,
-                                             .last_step = steps.empty() ? nullptr : &steps.back(),
-                                             .is_cancelled = has_journal});
-  return start.what == bots::turn_start::kind::is_rejected ? std::optional{std::string{start.error}} : std::nullopt;
 }
 
 std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const permalink& bot) {

@@ -1,6 +1,7 @@
 #pragma once
 // What operators see of invocations and of the removal of a bot.
 
+#include "actors/bots/records/journal.hpp"
 #include "messages/admin/bots.hpp"
 #include "storage/views/read.hpp"
 
@@ -8,6 +9,8 @@
 
 namespace signet {
 
+journal stored_journal(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                       const storage::invocation_row& invocation);
 /// Adds "pinned", a number, and "pinned_actors", the first names, to each of these releases.
 void show_pins(const storage::read_txn& txn, const permalink& bot, std::vector<admin::bots::release_entry>& releases);
 /// The actors whose invocations a move to `target` would move. Zero `user` and `from` stand for all.
@@ -19,9 +22,6 @@ void show_invocation(const storage::read_txn& txn, const permalink& bot, const p
 /// Adds "steps" and "awaited" (what the last steps waited for) to a dead letter.
 void show_progress_of_letter(const storage::read_txn& txn, const permalink& bot,
                              const storage::dead_letter_found& found, admin::bots::dead_letter& letter);
-/// Why no retry can run a handler for this dead letter. Nothing: a retry can.
-std::optional<std::string> find_retry_error(const storage::environment& store, const permalink& bot,
-                                            const storage::dead_letter_found& letter);
 /// The kinds that the current release lacks, and that a release with pinned invocations declares or whose actors have
 /// mail or timers.
 std::vector<std::string> find_missing_kinds(const storage::read_txn& txn, const permalink& bot);

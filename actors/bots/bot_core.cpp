@@ -228,9 +228,13 @@ void bot_core::on(bot_changed&&) {
 }
 
 void bot_core::on(bot_retries_ordered&& event) {
-  if (phase_ == phase::working)
-    for (const auto letter : event.letters)
-      queue_.find_retry(letter);
+  if (phase_ != phase::working)
+    return;
+  // The retry of a step has deleted its letter, and has set a timer in the past.
+  if (std::ranges::any_of(event.letters, [&](auto letter) { return scene_.reads.letter(letter).user.is_zero(); }))
+    return queue_.search_tasks();
+  for (const auto letter : event.letters)
+    queue_.find_retry(letter);
 }
 
 void bot_core::on(bot_presence&& event) {

@@ -61,7 +61,7 @@ public:
         take_checkpoints(turn);
       if (turn.user == user_ && turn.is_final() &&
           !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.for_turns(),
-                 entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_}))
+                 entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_, level_ >= storage::level_of_outcomes}))
         return false;
       first_part += turn.mail.size() + turn.rows.size();
       first_message += turn.messages;
@@ -85,7 +85,7 @@ private:
     gone_items items;
     std::size_t first_part = 0;  ///< item of its first mail or row
     bots::text_map config;
-    bool lacks_messages = false, has_journals = false, has_checkpoints = false;
+    bool lacks_messages = false, has_journals = false, has_outcomes = false, has_checkpoints = false;
     bool lacks(std::size_t part) const { return items.contains(static_cast<std::uint16_t>(first_part + part)); }
   };
 
@@ -247,7 +247,9 @@ private:
       return true;
     const auto retried = retried_by(turn);
     auto resumed = load_journal({bot_, user_, to.actor}, (retried && retried->steps > 0 ? retried : work_.suspended).value_or(storage::invocation_row{}), rows);
-    if (is_tell_or_call(turn.cause))
+    if (turn.marks.manner == retry_manner::cancels)
+      to.cause = bots::cancellation();
+    else if (is_tell_or_call(turn.cause))
       to.cause = bots::as_signal(std::get<bots::actor_mail>(to.cause), resumed.last_number);
     else if (turn.cause.timer.is<timers::step_outcome>())
       std::get<bots::actor_mail>(to.cause).call = resumed.last_number;
@@ -270,7 +272,7 @@ private:
     const auto& turn = found.turn;
     run_bot_turn order;
     // Stored data: turns of an epoch that was claimed below level 3 ran without journals.
-    order.contract = found.has_journals ? bots::contract_of_journals : bots::contract_of_actors;
+    order.contract = found.has_outcomes ? bots::contract_of_outcomes : found.has_journals ? bots::contract_of_journals : bots::contract_of_actors;
     order.marks = turn.marks;
     order.has_checkpoints = found.has_checkpoints;
     order.id = turn.number;
@@ -289,6 +291,11 @@ private:
     return out;
   }
 
+  /// Its only timer is that of a callback, which the node has set again.
+  static bool refuses_signal(const bot_turn& turn) {
+    return turn.what == bot_turn::outcome::done && turn.marks.resumes && turn.marks.journal == journal_change::unchanged && is_tell_or_call(turn.cause);
+  }
+
   static void remove_delay(const bot_turn& turn, bots::turn_result& from) {
     const auto delay_ms = find_delay(turn);
     for (auto& mail : from.mail)
@@ -301,12 +308,12 @@ private:
   static bots::turn_result result_of(const bot_turn& turn) {
     bots::turn_result out;
     out.id = turn.number;
-    if (turn.what == bot_turn::outcome::set_aside)
+    if (turn.what == bot_turn::outcome::set_aside && turn.marks.ended == invocation_end::none)
       out.error = turn.error;
     if (turn.state)
       out.state = bots::state_value{turn.state->json, turn.state->data};
     for (const auto& timer : turn.timers)
-      if (!timer.name.is_of_node() && !is_next_run(turn, timer))
+      if (!timer.name.is_of_node() && !is_next_run(turn, timer) && !refuses_signal(turn))
         out.timers.push_back({timer.name.stored(), value(timer.due) == 0 ? std::nullopt : std::optional{timer.due},
                               renumber_callback(timer.name, timer.payload, turn.number)});
     for (const auto& call : turn.outside)

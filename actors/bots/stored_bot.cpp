@@ -1,6 +1,7 @@
 #include "actors/bots/stored_bot.hpp"
 
 #include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/requests/client_access.hpp"
@@ -16,6 +17,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/attachments.hpp"
+#include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
@@ -171,10 +173,17 @@ std::vector<bot_reads::retry> stored_bot::retries(std::uint64_t first, std::size
   return out;
 }
 
-std::vector<bot_outside_call> stored_bot::outside_of(std::uint64_t letter) {
-  auto found = storage::find_dead_letter(store_.read(), who_, letter);
-  return found ? std::move(found->outside) : std::vector<bot_outside_call>{};
+storage::dead_letter_row stored_bot::letter(std::uint64_t number) {
+  return storage::find_dead_letter(store_.read(), who_, number).value_or(storage::dead_letter_row{});
 }
+
+std::optional<storage::letter_terms_row> stored_bot::terms_of(std::uint64_t letter) {
+  return storage::find_letter_terms(store_.read(), who_, letter);
+}
+
+bool stored_bot::has_too_many_letters(const permalink& sender) { return storage::has_too_many_letters(store_.read(), who_, sender); }
+
+bool stored_bot::is_awaited(const open_call& call) { return is_call_awaited(store_.read(), call); }
 
 lane_tail stored_bot::lane(const permalink& recipient) {
   const auto lane = storage::read_lane(store_.read(), {signs_, recipient});
@@ -285,6 +294,7 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
       if (cause.timer.is<timers::cancellation>()) {
         auto& mail = out.what.emplace<bots::actor_mail>(bots::cancellation());
         mail.call = number_in(timer.payload);
+        out.is_forced = as_text(timer.payload).ends_with(forced_cancellation);
         break;
       }
       out.what = std::move(timer);
@@ -316,7 +326,8 @@ bots::turn_request stored_bot::request_for(const run_bot_turn& order) {
   out.attempt = order.attempt;
   out.now = order.now;
   out.seed = order.seed.raw;
-  out.contract = order.contract;
+  out.contract = order.contract != 0 ? order.contract : level() >= storage::level_of_outcomes ? bots::contract_of_outcomes : bots::contract_of_journals;
+  out.again = order.marks.manner == retry_manner::repeats_steps;
   out.actor = order.actor;
   out.rows = order.rows;
   out.given_up = order.given_up;

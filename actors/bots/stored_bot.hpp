@@ -30,7 +30,10 @@ public:
   std::vector<storage::bot_seal_found> seals(const std::optional<storage::bot_seal_found>& from, std::size_t max) override;
   bool waits_for_seals() override;
   std::vector<retry> retries(std::uint64_t first, std::size_t max) override;
-  std::vector<bot_outside_call> outside_of(std::uint64_t letter) override;
+  storage::dead_letter_row letter(std::uint64_t number) override;
+  std::optional<storage::letter_terms_row> terms_of(std::uint64_t letter) override;
+  bool has_too_many_letters(const permalink& sender) override;
+  bool is_awaited(const open_call& call) override;
   std::optional<bot_standing> bot_named(const std::string& name) override;
   bot_party party(const permalink& bot, const permalink& user) override;
   bool is_erased(const permalink& user) override;

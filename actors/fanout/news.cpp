@@ -26,6 +26,8 @@ struct news_reader {
   }
   void operator()(const bot_order_given& what) const {
     out.identities.push_back(what.bot);
+    if (what.what == bot_order_given::kind::drop && !what.user.is_zero())
+      out.inboxes.push_back(what.user);
     out.retried_letter = what.what == bot_order_given::kind::retry ? what.number : 0;
   }
   void operator()(const watch_grant& what) const { out.identities.push_back(what.watcher); }

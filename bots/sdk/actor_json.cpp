@@ -141,6 +141,8 @@ json mail_to_json(const actor_mail& mail) {
     out["reply_to"] = mail.reply_to.hex();
   if (!mail.headers.empty())
     out["headers"] = mail.headers;
+  if (!mail.from.actor.empty())
+    out["from"] = {{"bot", mail.from.bot}, {"actor", mail.from.actor}, {"call", mail.from.call}};
   if (mail.cancels && mail.body.empty()) // it is sent; one that has arrived has a sentence
     out["kind"] = "cancel";
   else if (mail.cancels)
@@ -169,6 +171,10 @@ actor_mail mail_from_json(const json& value) {
   out.reply_to = fields.find_id<link>("reply_to").value_or(link{});
   if (out.kind != mail_kind::tell)
     out.headers = texts_in(fields, "headers");
+  if (const auto* from = fields.find("from")) {
+    json_fields source{*from, "from"};
+    out.from = {text_or(source, "bot"), source.get_text("actor"), source.find_number("call").value_or(0)};
+  }
   out.cancels = kind_name == "cancel" || (out.kind == mail_kind::refusal && fields.find_bool("cancelled") == true);
   if (signet::value(out.due) != 0 && out.kind != mail_kind::tell)
     fields.refuse("due_ms", "is only for a tell");

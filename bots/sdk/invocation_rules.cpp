@@ -65,6 +65,8 @@ std::optional<std::string> validate_suspension(bool resumes, const turn_result& 
     return "a turn that suspends makes at most one call, or " + std::to_string(turn_waits_max) + " in a group";
   if (update.blocks && value(update.deadline) == 0)
     return "a turn that waits for a group has no deadline";
+  if (update.shielded && !update.blocks && calls == 0)
+    return "a wait for a person is shielded";
   if (update.continues && !(update.blocks && resumes && (calls == 0 || update.resumable)))
     return "a turn continues to wait for a group, but it was not resumed, does not block, or makes new calls";
   return check_steps_and_signals(update);
@@ -125,8 +127,14 @@ std::optional<std::string> validate_journal_update(const turn_cause& cause, bool
   if (is_retry && ends_call && !resumes && does_nothing)
     return "no handler waits for the end of this call, so there is nothing to resume; check what was done, then drop "
            "this letter";
-  if (!result.journal || result.journal->what != journal_update::kind::suspend)
+  const auto update = result.journal.value_or(journal_update{journal_update::kind::end}).what;
+  if (resumes && update == journal_update::kind::keep && mail != nullptr && !mail->from.actor.empty() &&
+      (result.state || !result.timers.empty() || !result.rows.empty()))
+    return "a turn that refuses a signal changes the state, timers or rows";
+  if (update != journal_update::kind::suspend)
     return std::nullopt;
+  if (result.ending)
+    return "a turn that suspends has an ending";
   return validate_suspension(resumes, result);
 }
 

@@ -80,6 +80,29 @@ json operation_to_json(const checked_operation& operation) {
   return out;
 }
 
+constexpr std::array<std::string_view, 3> ending_kinds{"refused", "cancelled", "failed"};
+
+invocation_ending ending_from_json(const json& value) {
+  json_fields fields{value, "ending"};
+  const auto* kind = std::ranges::find(ending_kinds, fields.get_text("as"));
+  if (kind == ending_kinds.end())
+    fields.refuse("as", "is none of refused, cancelled and failed");
+  const auto* uncaught = fields.find_text("uncaught");
+  invocation_ending out{static_cast<invocation_ending::kind>(kind - ending_kinds.begin()), uncaught ? *uncaught : "",
+                        fields.find_bool("heard").value_or(false), fields.find_bool("repeatable").value_or(false)};
+  fields.end();
+  return out;
+}
+
+json ending_to_json(const invocation_ending& ending) {
+  json out{{"as", ending_kinds.at(static_cast<std::size_t>(ending.what))}};
+  if (!ending.uncaught.empty())
+    out["uncaught"] = ending.uncaught;
+  write_flag(out, "heard", ending.is_heard);
+  write_flag(out, "repeatable", ending.is_repeatable);
+  return out;
+}
+
 journal_update update_from_json(const json& value) {
   if (value == "keep" || value == "end")
     return {value == "keep" ? journal_update::kind::keep : journal_update::kind::end};
@@ -98,6 +121,7 @@ journal_update update_from_json(const json& value) {
   each(fields.find("steps"), "steps", [&](const json& step) { out.steps.push_back(step_from_json(step)); });
   out.signals = names_in(fields, "signals");
   out.senders = names_in(fields, "senders");
+  out.shielded = fields.find_bool("shielded").value_or(false);
   fields.end();
   if (out.awaits.empty() || out.awaits.size() > awaits_bytes_max)
     fields.refuse("awaits", "does not have 1 to " + std::to_string(awaits_bytes_max) + " bytes");
@@ -132,6 +156,7 @@ void write_journal_fields(json& into, const turn_request& request) {
   write_flag(into, "moved", request.moved);
   write_flag(into, "checkpoints", request.checkpoints);
   write_flag(into, "check", request.check);
+  write_flag(into, "again", request.again);
   if (!request.key_id.empty())
     into["key_id"] = request.key_id;
   if (!request.timer_id.empty() && into.contains("timer"))
@@ -162,6 +187,7 @@ void read_journal_fields(json_fields& from, turn_request& request) {
   request.moved = from.find_bool("moved").value_or(false);
   request.checkpoints = from.find_bool("checkpoints").value_or(false);
   request.check = from.find_bool("check").value_or(false);
+  request.again = from.find_bool("again").value_or(false);
   if (const auto* id = from.find_text("key_id"))
     request.key_id = *id;
   if (const auto* timer = from.find("timer"))
@@ -214,6 +240,8 @@ void write_journal_fields(json& into, const turn_result& result) {
   write_flag(into, "begin", result.begin);
   if (result.continued_ms)
     into["continued_ms"] = *result.continued_ms;
+  if (result.ending)
+    into["ending"] = ending_to_json(*result.ending);
   if (!result.journal)
     return;
   auto& out = into["journal"];
@@ -231,6 +259,7 @@ void write_journal_fields(json& into, const turn_result& result) {
   if (!result.journal->callees.empty())
     out["callees"] = result.journal->callees;
   write_flag(out, "resumable", result.journal->resumable);
+  write_flag(out, "shielded", result.journal->shielded);
   for (const auto& step : result.journal->steps)
     out["steps"].push_back({{"index", step.index},
                             {"timeout_ms", step.timeout_ms},
@@ -252,6 +281,8 @@ void read_journal_fields(json_fields& from, bool failed, turn_result& result) {
          [&out = result.operations.emplace()](const json& item) { out.push_back(operation_from_json(item)); });
   if (const auto* update = from.find("journal"); update && !failed)
     result.journal = update_from_json(*update);
+  if (const auto* ending = from.find("ending"); ending && !failed)
+    result.ending = ending_from_json(*ending);
 }
 
 } // namespace signet::bots

@@ -13,9 +13,11 @@ constexpr std::uint64_t usual_step_retry_ms = 43'200'000;
 /// Leaves room in the payload for at least one callee.
 constexpr std::size_t wait_details_bytes_max = timer_payload_bytes_max - 512;
 
+bool has_default_policy(const step_wanted& wanted) { return wanted.retry_ms == 0 && wanted.attempts == 0; }
+
 bool has_attempts_left(const step_progress& step, wall_ms now) {
   const auto& wanted = step.wanted;
-  const auto retry_ms = wanted.retry_ms == 0 && wanted.attempts == 0 ? usual_step_retry_ms : wanted.retry_ms;
+  const auto retry_ms = has_default_policy(wanted) ? usual_step_retry_ms : wanted.retry_ms;
   const auto passed_ms = value(std::max(now, step.first_failure)) - value(step.first_failure);
   return (wanted.attempts == 0 || step.failures < wanted.attempts) && (retry_ms == 0 || passed_ms < retry_ms);
 }
@@ -55,6 +57,10 @@ std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& 
   return out;
 }
 
+bool waits_for_operator(const step_progress& given_up, const turn_result& result) {
+  return has_default_policy(given_up.wanted) && result.error && result.rule.attempts != 1;
+}
+
 bool is_outcome(const turn_result& of_step) {
   return !of_step.error && of_step.mail.size() == 1 && of_step.mail.front().answers();
 }
@@ -88,9 +94,9 @@ std::optional<std::string> check_steps_and_signals(const journal_update& update)
 }
 
 actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn) {
+  mail.from = {std::exchange(mail.bot, {}), std::exchange(mail.actor, std::string{signal_sender}),
+               mail.kind == mail_kind::call ? mail.call : 0};
   mail.kind = mail_kind::answer;
-  mail.bot.clear();
-  mail.actor = signal_sender;
   mail.call = wait_turn;
   mail.deadline = {};
   return mail;

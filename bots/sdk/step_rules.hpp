@@ -21,6 +21,9 @@ struct step_progress {
 std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
                                         wall_ms now);
 
+/// Whether a step that has no attempts left after this result becomes a dead letter, and does not fail its wait.
+bool waits_for_operator(const step_progress& given_up, const turn_result& result);
+
 /// Whether the result of a step is an answer or a refusal, and not a failed attempt.
 bool is_outcome(const turn_result& of_step);
 /// Completes the turn `then` of a step with the outcome and the time. Requires an outcome with `continued_ms`.
@@ -31,7 +34,7 @@ std::optional<std::string> check_steps_and_signals(const journal_update& update)
 
 /// As the handler receives it. `wait_turn`: the number of the turn that began the wait.
 actor_mail as_signal(actor_mail mail, std::uint64_t wait_turn);
-/// The empty answer to a call that was taken as a signal.
+/// The empty answer to a call that was taken as a signal. The node sends it unless the handler has answered.
 actor_mail receipt_of_signal(const actor_mail& call);
 
 /// A running step writes such lines before its result.

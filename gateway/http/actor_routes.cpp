@@ -90,6 +90,7 @@ status take_hook(const exchange& at, const std::string& secret) {
   for (const auto& name : hook.headers)
     if (at.request.headers.contains(name))
       call.request.headers[name] = at.request.header(name);
+  call.request.headers[std::string{hook_header}] = "true";
   return read_actor_request(at, call.request).and_then([&] { return check_open_to_clients(at, call); }).and_then([&] {
     return call_actor(at, call, [&](const send_answer& answer, const actor_outcome& outcome) {
       return respond_with_outcome(at, outcome, answer.sent.link.hex());

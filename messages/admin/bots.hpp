@@ -55,7 +55,7 @@ struct configure_request {
 struct control_request {
   std::string bot{}, user{};
   std::uint64_t letter{};
-  bool force = false; ///< of a retry: without a check of the release
+  bool force = false; ///< a retry is not checked, and a cancellation also interrupts a compensation
   SIGNET_JSON_FIELDS(bot, user, letter, force)
 };
 
@@ -235,8 +235,10 @@ struct dead_letter {
   std::vector<std::string> awaited{}; ///< by the last steps of its journal
   bool can_retry = true;
   std::optional<std::string> retry_error{}; ///< why not, if something was deleted after the failure
+  bool caller_waits = false;                ///< a retry answers it, and a drop refuses it
+  std::optional<std::string> needs_force{}; ///< why only a forced retry runs it
   SIGNET_JSON_FIELDS(letter, user, actor, time_ms, attempts, cause, error, trace, steps, awaited, can_retry,
-                     retry_error)
+                     retry_error, caller_waits, needs_force)
 };
 
 struct actor_entry {

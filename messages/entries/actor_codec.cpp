@@ -93,6 +93,46 @@ bool take_span_row(bot_turn& turn) {
   return turn.span && is_clean_text(rest, turn.what == bot_turn::outcome::failed ? bot_trace_bytes_max : 0);
 }
 
+/// The terms of a dead letter are stored like a row too. A turn that is done has no other place for its error.
+constexpr const char* letter_row_key = "!letter";
+
+void write_letter(schema::TurnOfActor::Row::Builder to, const bot_turn& turn) {
+  bytes raw;
+  append(raw, turn.letter.value());
+  if (turn.what == bot_turn::outcome::done) {
+    raw.push_back(turn.pause ? 1 : 0);
+    append(raw, as_bytes(turn.error));
+    raw.push_back(0);
+    append(raw, as_bytes(turn.trace));
+  }
+  to.setKey(letter_row_key);
+  to.setValue(as_data(raw));
+}
+
+/// False: it is malformed.
+bool take_letter_row(bot_turn& turn) {
+  if (turn.rows.empty() || turn.rows.back().key != letter_row_key)
+    return true;
+  const auto raw = std::move(turn.rows.back().value.data);
+  turn.rows.pop_back();
+  bytes_view rest = raw;
+  turn.letter = take_letter_terms(rest);
+  if (!turn.letter)
+    return false;
+  if (turn.what != bot_turn::outcome::done)
+    return turn.what == bot_turn::outcome::set_aside && rest.empty() &&
+           (turn.letter->what == letter_kind::step) == turn.cause.timer.is<timers::step_attempt>();
+  const auto texts = as_text(rest);
+  const auto end_of_error = texts.find('\0', 1);
+  if (turn.letter->what != letter_kind::report || end_of_error == std::string_view::npos || rest.front() > 1)
+    return false;
+  turn.pause = rest.front() == 1;
+  turn.error = texts.substr(1, end_of_error - 1);
+  turn.trace = texts.substr(end_of_error + 1);
+  return is_clean_text(as_bytes(turn.error), bot_error_bytes_max) &&
+         is_clean_text(as_bytes(turn.trace), bot_trace_bytes_max);
+}
+
 } // namespace
 
 void write_place(schema::MailPlace::Builder out, const mail_place& place) {
@@ -127,6 +167,11 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
   out.setBegun(turn.marks.begun);
   out.setMoved(turn.marks.moved);
   out.setKeepsWait(turn.marks.keeps_wait);
+  out.setEnded(static_cast<std::uint8_t>(turn.marks.ended));
+  out.setManner(static_cast<std::uint8_t>(turn.marks.manner));
+  out.setShields(turn.marks.shields);
+  out.setDefersCancellation(turn.marks.defers_cancellation);
+  out.setKeepsCaller(turn.marks.keeps_caller);
   // Stored data: every other turn has its empty lists too, and a redacted record must be encoded as it was.
   const bool is_continued = turn.continues_step();
   const auto list_of = [&](auto init, std::size_t size) {
@@ -142,17 +187,20 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setAbout(person_as_data(mail->head.about));
     to.setContent(as_data(mail++->content));
   }
-  for (auto row = turn.rows.begin();
-       auto to : list_of(&builder::initRows, turn.rows.size() + (turn.span && !is_continued ? 1 : 0))) {
-    if (row == turn.rows.end()) {
-      write_span(to, turn);
-      break;
-    }
-    to.setKey(row->key);
-    to.setAbout(person_as_data(row->about));
-    to.setJson(row->value.json);
-    to.setValue(as_data(row++->value.data));
+  const bool has_span_row = turn.span && !is_continued;
+  auto rows = list_of(&builder::initRows, turn.rows.size() + (turn.letter ? 1 : 0) + (has_span_row ? 1 : 0));
+  unsigned written = 0;
+  for (const auto& row : turn.rows) {
+    auto to = rows[written++];
+    to.setKey(row.key);
+    to.setAbout(person_as_data(row.about));
+    to.setJson(row.value.json);
+    to.setValue(as_data(row.value.data));
   }
+  if (turn.letter)
+    write_letter(rows[written++], turn);
+  if (has_span_row)
+    write_span(rows[written], turn);
   for (auto read = turn.reads.begin(); auto to : list_of(&builder::initReads, turn.reads.size())) {
     to.setFrom(read->from);
     to.setBefore(read->before);
@@ -178,7 +226,7 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.rows.push_back(
         {read.name(row.getKey()), read.who(row.getAbout()), {row.getJson(), read.content(row.getValue())}});
   });
-  read.good = read.good && (turn.span || take_span_row(turn));
+  read.good = read.good && (turn.span || take_span_row(turn)) && take_letter_row(turn);
   read.each(in.getReads(), [&](auto range) {
     turn.reads.push_back({read.name(range.getFrom()), read.name(range.getBefore()), range.getRows()});
   });
@@ -186,7 +234,15 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
     turn.audiences.push_back({audience.getMessage(), read.people(audience.getPeople())});
     read.good = read.good && audience.getMessage() < turn.messages;
   });
-  turn.marks = {journal_change::unchanged, in.getResumes(), in.getBegun(), in.getMoved(), in.getKeepsWait()};
+  turn.marks = {.resumes = in.getResumes(),
+                .begun = in.getBegun(),
+                .moved = in.getMoved(),
+                .keeps_wait = in.getKeepsWait(),
+                .ended = read.up_to(invocation_end::failed, in.getEnded()),
+                .manner = read.up_to(retry_manner::cancels, in.getManner()),
+                .shields = in.getShields(),
+                .defers_cancellation = in.getDefersCancellation(),
+                .keeps_caller = in.getKeepsCaller()};
   if (!take_journal_change(read.up_to(stored_journal_change::ends, in.getJournal()), turn) || !read.good)
     return false;
   if (!turn.is_final())

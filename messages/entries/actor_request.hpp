@@ -13,6 +13,8 @@ inline constexpr std::string_view actor_request_type = "signet.request",
                                   actor_request_content_type = "application/vnd.signet.request";
 /// The types of a response that is not an answer. Both have the body {"sentence": TEXT}.
 inline constexpr std::string_view refusal_type = "Refusal", failure_type = "signet.failure";
+/// The header that marks a request as the event of a webhook.
+inline constexpr std::string_view hook_header = "signet-hook";
 /// Of the body and the headers together.
 inline constexpr std::size_t actor_request_bytes_max = 64UL * 1024;
 

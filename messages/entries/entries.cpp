@@ -244,6 +244,7 @@ void set(schema::BotTurn::Builder out, const bot_turn& turn) {
 std::size_t size_of(const bot_turn& turn) {
   std::size_t out = 512 + turn.error.size() + turn.trace.size() + (turn.state ? turn.state->data.size() : 0) + 4 * turn.seals.size();
   out += turn.span ? 64 + turn_span_bytes_max : 0;
+  out += turn.letter ? 96 + letter_terms_bytes : 0;
   for (const auto& each : turn.outside)
     out += 64 + each.name.size() + each.answer.size();
   for (const auto& each : turn.timers)
@@ -295,6 +296,7 @@ bytes bot_ordered_entry(const bot_order_given& what) {
       case kind::remove: out.setRemove(); break;
       case kind::cancel: out.setCancel(); break;
       case kind::kill: out.setKill(what.number); break;
+      case kind::interrupt: out.setInterrupt(); break;
     }
     if (!what.user.is_zero())
       out.setUser(octets(what.user.view()));

@@ -10,6 +10,7 @@
 #include "messages/events.hpp"
 #include "messages/entries/retention_command.hpp"
 #include "messages/entries/invocation.hpp"
+#include "messages/entries/letter_terms.hpp"
 #include "messages/entries/member_order.hpp"
 #include "messages/entries/roster.hpp"
 
@@ -168,6 +169,10 @@ struct bot_turn {
   turn_marks marks{};
   // from level 4 on; a failed turn then also keeps its `trace`
   std::optional<turn_span> span{};
+  /// From level 5 on, of every turn that is set aside. A turn that is done has them if it leaves a report, and then also
+  /// has `error`, `trace` and `pause`.
+  std::optional<letter_terms> letter{};
+  bool makes_letter() const { return what == outcome::set_aside || letter; }
   trace_context trace_of_children() const { return span ? span->context : trace_context{}; }
   bool is_checkpoint() const { return what == outcome::checkpoint; }
   /// Whether its cause is dealt with. Otherwise the turn has another record.
@@ -176,7 +181,7 @@ struct bot_turn {
   /// holds that outcome and the seed only in its journal entry.
   bool continues_step() const { return marks.resumes && cause.timer.is<timers::step_attempt>(); }
   bool has_more() const {
-    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} || span || is_checkpoint() ||
+    return !mail.empty() || !rows.empty() || !reads.empty() || !audiences.empty() || marks != turn_marks{} || span || letter || is_checkpoint() ||
            (what == outcome::set_aside && (messages > 0 || !timers.empty()));
   }
   bool operator==(const bot_turn&) const = default;
@@ -185,12 +190,12 @@ struct bot_turn {
 std::size_t size_of(const bot_turn& turn);
 
 struct bot_order_given {
-  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove, cancel, kill };
+  enum class kind : std::uint8_t { pause, resume, retry, drop, release, hand_over, configure, move, remove, cancel, kill, interrupt };
   permalink bot;
   kind what = kind::pause;
   std::uint64_t number = 0;  ///< retry, drop: of the dead letter; release, move: index of the deployment; kill: of the invocation
   permalink user;            ///< pause, resume, move, cancel; zero: the whole bot. hand_over; zero: those who run the cluster
-  // release, as in bot_deployment. For move, `step` is the release to move from; 0: any.
+  // release, as in bot_deployment. For move, `step` is the release to move from; 0: any. For retry, it is a retry_mode.
   std::uint64_t step = 0;
   public_key signer{};
   signet::signature signature{};

@@ -149,6 +149,7 @@ bot_order_given read_bot_ordered(field_reader& fields, schema::BotOrdered::Reade
   out.step = in.getStep();
   out.signer = fields.as_or_none<public_key>(in.getSigner());
   out.signature = fields.as_or_none<signature>(in.getSignature());
+  fields.good = fields.good && (!in.isRetry() || out.step <= static_cast<std::uint64_t>(retry_mode::cancel));
   switch (in.which()) {
     case schema::BotOrdered::PAUSE: out.what = kind::pause; break;
     case schema::BotOrdered::RESUME: out.what = kind::resume; break;
@@ -163,6 +164,7 @@ bot_order_given read_bot_ordered(field_reader& fields, schema::BotOrdered::Reade
     case schema::BotOrdered::MOVE: out.what = kind::move; out.number = in.getMove(); break;
     case schema::BotOrdered::REMOVE: out.what = kind::remove; break;
     case schema::BotOrdered::CANCEL: out.what = kind::cancel; break;
+    case schema::BotOrdered::INTERRUPT: out.what = kind::interrupt; break;
     case schema::BotOrdered::KILL: out.what = kind::kill; out.number = in.getKill(); break;
     default: fields.good = false;
   }

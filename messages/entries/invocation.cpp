@@ -2,6 +2,11 @@
 
 namespace signet {
 
+std::string_view name(invocation_end end) {
+  constexpr std::array names{"open", "done", "refused", "cancelled", "failed"};
+  return names.at(static_cast<std::size_t>(end));
+}
+
 std::string journal_prefix(std::uint64_t id) {
   bytes number;
   append_u64(number, id);

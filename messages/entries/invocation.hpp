@@ -17,6 +17,17 @@ enum class journal_change : std::uint8_t {
   ends,
 };
 
+/// How an invocation has ended. The numbers are stored.
+enum class invocation_end : std::uint8_t { none, done, refused, cancelled, failed };
+std::string_view name(invocation_end end);
+
+/// How the retry of a dead letter presents its cause to the handler. The numbers are stored.
+enum class retry_manner : std::uint8_t {
+  as_recorded,
+  repeats_steps, ///< the failed steps of the last wait start again
+  cancels,       ///< a cancellation takes the place of the cause
+};
+
 struct turn_marks {
   journal_change journal = journal_change::unchanged;
   bool resumes = false; ///< the handler was given the journal of a suspended invocation
@@ -25,6 +36,12 @@ struct turn_marks {
   /// From level 5 on: the turn continues after a step, and waits for the next one in the same way. The timers of the
   /// wait stay as they are, including its cause.
   bool keeps_wait = false;
+  // The rest is also from level 5 on.
+  invocation_end ended = invocation_end::none; ///< the handler has ended by itself in this turn
+  retry_manner manner = retry_manner::as_recorded;
+  bool shields = false;             ///< the wait may belong to a compensation, so a cancellation does not end it
+  bool defers_cancellation = false; ///< no handler has run: the cause is a cancellation of such a wait
+  bool keeps_caller = false;        ///< it retries a dead letter whose caller is still waiting
   bool operator==(const turn_marks&) const = default;
 };
 
@@ -32,6 +49,10 @@ struct turn_marks {
 inline constexpr std::string_view answer_for_erased_error =
     "a call has succeeded after its caller was erased, so the rest of the calling handler did not run; check the "
     "result, then drop this letter";
+
+/// The payload of the timer for a cancellation is the id of the invocation. It is followed by this if the cancellation
+/// also ends a shielded wait.
+inline constexpr std::string_view forced_cancellation = " forced";
 
 /// Keys of programs are TABLE/KEY.
 inline bool is_key_of_node(std::string_view key) { return key.find('/') == std::string_view::npos; }

@@ -184,6 +184,7 @@ struct BotTurn {
 struct TurnOfActor {
   mail @0 :List(Mail);
   rows @1 :List(Row);        # From level 4 on, a last one with the key "!span" holds a turn_span, and is not a row.
+                             # From level 5 on, one with the key "!letter" before it holds letter_terms.
   reads @2 :List(Read);      # Which rows the handler was given. The turns before it tell what they held.
   messages @3 :UInt32;       # Of a turn that is set aside: its last word, as in `done`.
   timers @4 :List(BotTimer);
@@ -194,7 +195,13 @@ struct TurnOfActor {
   resumes @7 :Bool;
   begun @8 :Bool;
   moved @9 :Bool;
-  keepsWait @10 :Bool;       # From level 5 on.
+  # From level 5 on.
+  keepsWait @10 :Bool;
+  ended @11 :UInt8;          # none, done, refused, cancelled, failed
+  manner @12 :UInt8;         # as recorded, repeats steps, cancels
+  shields @13 :Bool;
+  defersCancellation @14 :Bool;
+  keepsCaller @15 :Bool;
 
   struct Audience {
     message @0 :UInt32;      # Of this turn's share, from 0. Its recipient has all bits set.
@@ -265,8 +272,9 @@ struct BotOrdered {
   union {
     pause @1 :Void;           # No new turns: of the user, or of all. A turn at work ends, and counts.
     resume @2 :Void;          # Go on. A conversation that is not paused, and stands at a dead letter: behind it.
-    retry @3 :UInt64;         # Try this dead letter again.
-    drop @4 :UInt64;          # Forget this dead letter; a conversation that stands at it goes on.
+    retry @3 :UInt64;         # Try this dead letter again. From level 5 on, `step` is a retry_mode.
+    drop @4 :UInt64;          # Forget this dead letter; a conversation that stands at it goes on. From level 5 on, a caller
+                              # that waits for it is refused, and `user` names the bot of that caller.
     release @5 :UInt64;       # Run the program of an earlier BotDeployed again: its index. Signed as a deployment is, if the
                               # bot has an owner.
     handOver @7 :Void;        # From here on it belongs to the user, or, without one, to those who run the cluster.
@@ -275,6 +283,7 @@ struct BotOrdered {
     remove @13 :Void;         # From level 3 on. Deletes a part of the bot's data; repeated until its releases are gone.
     cancel @14 :Void;         # From level 3 on. Cancels the invocation that is suspended in the user's conversation.
                               # From level 4 on, a `step` other than 0 names a failing turn, which is given up instead.
+    interrupt @16 :Void;      # From level 5 on. As `cancel`, but it also ends a shielded wait.
     kill @15 :UInt64;         # From level 4 on. Makes a dead letter of the invocation that has begun with this turn.
   }
   user @6 :Identity.Permalink;  # pause, resume; empty: the whole bot.

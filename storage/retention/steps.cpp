@@ -259,11 +259,10 @@ private:
       earlier.let_go(
           table::bot_timers::ref, encode_key(bot_timer_key{bot, timer.due, turn.user, timer.name.stored()}),
           [name = timer.name.stored()](const row& found) { return decode_key<table::bot_timers>(found).name == name; });
-    if (turn.what == bot_turn::outcome::done)
-      return;
-    earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}),
-                   [](const row&) { return true; });
-    if (turn.what == bot_turn::outcome::set_aside)
+    if (turn.what != bot_turn::outcome::done)
+      earlier.let_go(table::conversations::ref, encode_key(bot_user_key{bot, turn.user}),
+                     [](const row&) { return true; });
+    if (turn.makes_letter())
       earlier.let_go(table::dead_letters::ref, bot.view(), [index, user = turn.user](const row& found) {
         const auto letter = decode_value<table::dead_letters>(found);
         return letter.index == index && letter.user == user;
@@ -273,7 +272,7 @@ private:
   /// Whether a node that replays the log would get a row wrong without it.
   bool is_needed(const permalink& bot, const bot_turn& turn, log_index index) {
     work_.spend(1);
-    if (turn.what != bot_turn::outcome::done &&
+    if ((turn.what != bot_turn::outcome::done || turn.letter) &&
         (read_conversation(txn_, bot, turn.user).attempts > 0 ||
          work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; })))
       return true;

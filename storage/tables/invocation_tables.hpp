@@ -2,6 +2,7 @@
 // Invocations that span several turns or attempts, from feature level 3 on. The order of a struct's fields is its
 // format (row_codec.hpp).
 
+#include "messages/entries/letter_terms.hpp"
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/stored_table.hpp"
@@ -21,7 +22,11 @@ struct invocation_row {
   bool pinned = false;     ///< it has called an actor or acted outside of Signet, and so continues on `release`
   bool calls = false;      ///< it waits for an actor, not for a person
   bool moved = false;      ///< `release` has not run its newest step
-  bool retried = false;    ///< it has been a dead letter, so its caller has had a refusal
+  bool retried = false;    ///< it has been a dead letter, and its caller has had a refusal or has moved on
+  // From feature level 5 on. They are stored as bits of one more byte, unless all are false.
+  bool is_shielded = false;               ///< see turn_marks::shields
+  bool has_deferred_cancellation = false; ///< which ends its next wait that is not shielded
+  bool is_cancelled_by_erasure = false;   ///< a pending erasure has cancelled it, and does not do so again
   bool operator==(const invocation_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<invocation_row> decode(bytes_view raw);
@@ -69,6 +74,20 @@ struct invocation_order_key {
   static std::optional<invocation_order_key> decode(bytes_view raw);
 };
 
+struct letter_terms_row {
+  letter_terms terms;
+  retry_mode mode = retry_mode::plain; ///< of the retry that has been ordered
+  bool operator==(const letter_terms_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<letter_terms_row> decode(bytes_view raw);
+};
+struct letter_count_row {
+  std::uint64_t letters = 0;
+  bool operator==(const letter_count_row&) const = default;
+  void encode(bytes& out) const;
+  static std::optional<letter_count_row> decode(bytes_view raw);
+};
+
 namespace table {
 
 /// Suspended invocations, and those of dead letters. Written by botCommitted, botOrdered and levelRaised.
@@ -94,6 +113,24 @@ struct invocation_order {
   static constexpr stored_table ref{81, "invocation_order", table_scope::replicated, table_data::metadata};
   using key = invocation_order_key;
   using value = empty_value;
+};
+/// Of the dead letters from feature level 5 on. Written with `dead_letters`.
+struct terms_of_letters {
+  static constexpr stored_table ref{83, "terms_of_letters", table_scope::replicated, table_data::metadata};
+  using key = bot_number_key;
+  using value = letter_terms_row;
+};
+/// Bot ‖ sender → how many of those it has.
+struct letter_counts {
+  static constexpr stored_table ref{84, "letter_counts", table_scope::replicated, table_data::metadata};
+  using key = bot_user_key;
+  using value = letter_count_row;
+};
+/// Person → when their erasure deletes at the latest. Until then, their invocations can compensate.
+struct pending_erasures {
+  static constexpr stored_table ref{85, "pending_erasures", table_scope::replicated, table_data::metadata};
+  using key = id_key<permalink>;
+  using value = due_row;
 };
 
 } // namespace table

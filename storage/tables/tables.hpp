@@ -365,7 +365,8 @@ using every = table_list<
   aged_cursors, memory_sources, pruned, revisits, old_cursors, lane_edges, inbox_edges, earlier, pending_deletions, actors, mail,
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
-  file_keys, invocation_states, invocation_order, push_subscriptions>;
+  file_keys, invocation_states, invocation_order, push_subscriptions, terms_of_letters, letter_counts,
+  pending_erasures>;
 
 } // namespace table
 

@@ -83,7 +83,9 @@ void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& 
     return;
   if (at.level < level_of_spans && what.what == bot_order_given::kind::kill)
     return;
-  out.code = obey_order(at.txn, what);
+  if (at.level < level_of_outcomes && what.what == bot_order_given::kind::interrupt)
+    return;
+  out.code = obey_order(at.txn, at.index, what);
   watch_presence(at.txn, at.index, what.bot);
 }
 

@@ -11,8 +11,10 @@
 #include "storage/views/erased.hpp"
 #include "storage/views/invocation_states.hpp"
 #include "storage/views/invocations.hpp"
+#include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/timers.hpp"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
@@ -43,24 +45,6 @@ void told_presence(write_txn& txn, const permalink& bot, const permalink& user, 
     put<table::presence_changes>(txn, {bot, user}, *row);
 }
 
-void erase_timer_origin(write_txn& txn, const permalink& bot, const permalink& user, const timer_name& name, wall_ms due) {
-  if (name.is<timers::wait_deadline>())
-    return;
-  if (const actor_row_key key{bot, user, name.origin_key(due)}; get<table::actor_rows>(txn, key))
-    erase_actor_row(txn, key);
-}
-
-/// `becomes_letter`: a retry will need the origin of the timer.
-void erase_timer(write_txn& txn, const permalink& bot, const permalink& user, const timer_name& name, bool becomes_letter = false) {
-  const bot_timer_name_key key{bot, user, name.stored()};
-  if (auto due = get<table::bot_timer_names>(txn, key)) {
-    if (!becomes_letter)
-      erase_timer_origin(txn, bot, user, name, due->due);
-    erase<table::bot_timers>(txn, {bot, due->due, user, name.stored()});
-    erase<table::bot_timer_names>(txn, key);
-  }
-}
-
 void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
   if (turn.state && turn.state->data.empty())
     erase<table::bot_states>(txn, {bot, turn.user});
@@ -68,58 +52,14 @@ void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
     put<table::bot_states>(txn, {bot, turn.user}, {*turn.state});
   for (const auto& timer : turn.timers) {
     erase_timer(txn, bot, turn.user, timer.name);
-    if (value(timer.due) != 0) {
-      put<table::bot_timers>(txn, {bot, timer.due, turn.user, timer.name.stored()}, {timer.payload});
-      put<table::bot_timer_names>(txn, {bot, turn.user, timer.name.stored()}, {timer.due});
-    }
+    if (value(timer.due) != 0)
+      put_timer(txn, bot, turn.user, timer);
   }
-}
-
-void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint64_t number) {
-  if (const auto letter = get<table::dead_letters>(txn, {bot, number})) {
-    if (letter->cause.what == kind::mail)
-      erase<table::mail>(txn, {bot, letter->cause.mail});
-    if (letter->cause.what == kind::timer)
-      erase_timer_origin(txn, bot, letter->user, letter->cause.timer, letter->cause.due);
-    erase_invocation(txn, {bot, letter->user, number});
-    write_invocation_status(txn, {bot, letter->user, number}, {});
-  }
-  erase<table::letter_retries>(txn, {bot, number});
-  if (erase<table::dead_letters>(txn, {bot, number}))
-    --row.dead_letters;
-}
-
-/// Somebody waits at it, or tries it again, or it is gone.
-void wake_letter(write_txn& txn, const permalink& bot, charter_row& charter, std::uint64_t number) {
-  if (erase<table::resting_letters>(txn, {bot, number}))
-    --charter.resting_letters;
-}
-/// Nobody waits at it. If there are too many of those, the oldest goes.
-void rest_letter(write_txn& txn, const permalink& bot, bot_row& row, charter_row& charter, std::uint64_t number) {
-  // Stored data: early logs, whose bots were started with rules 0.
-  if (charter.rules == 0)
-    return;
-  put<table::resting_letters>(txn, {bot, number}, {});
-  if (++charter.resting_letters <= dead_letters_at_rest_max)
-    return;
-  const auto oldest = decode_key<table::resting_letters>(*txn.at_or_after(table::resting_letters::ref, encode_key(bot_number_key{bot, 0})));
-  wake_letter(txn, bot, charter, oldest.number);
-  forget_letter(txn, bot, row, oldest.number);
-  ++charter.letters_dropped;
 }
 
 void write_charter(write_txn& txn, const permalink& bot, const charter_row& charter) {
   if (charter != read_charter(txn, bot))
     put<table::bot_charters>(txn, {bot}, charter);
-}
-
-/// Nobody waits at this letter any longer.
-void go_on_behind(conversation_row& row, std::uint64_t letter) {
-  if (row.letter != letter)
-    return;
-  row.letter = 0;
-  if (row.status == conversation_status::stopped)
-    row.status = conversation_status::running;
 }
 
 bool is_what_its_name_says(const read_txn& txn, const digest& program, std::uint32_t parts) {
@@ -171,18 +111,17 @@ bool runs_already(const read_txn& txn, const charter_row& charter, const bot_dep
 }
 
 /// A handler that is suspended without a journal cannot be told, so it counts as not found.
-ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& user) {
+ec request_cancellation(write_txn& txn, const permalink& bot, const permalink& user, bool is_forced = false) {
   const auto suspended = read_open_work(txn, bot, user).suspended;
   if (!suspended || suspended->steps == 0)
     return ec::not_found;
-  const auto name = timer_name{timers::cancellation{}}.stored();
-  // Its turn may be running, and would be refused if the timer moved. Apply cannot read the payload, which may be redacted.
-  if (get<table::bot_timer_names>(txn, {bot, user, name}))
-    return ec::already_exists;
-  const auto id = std::to_string(suspended->id);
+  const timer_name name = timers::cancellation{};
   const wall_ms due{suspended->id};  // long past, because the time of the log may be ahead of the runner's clock
-  put<table::bot_timers>(txn, {bot, due, user, name}, {as_bytes(id)});
-  put<table::bot_timer_names>(txn, {bot, user, name}, {due});
+  // Its turn may be running, and would be refused if the timer moved. Apply cannot read the payload, which may be redacted.
+  if (const auto pending = get<table::bot_timer_names>(txn, {bot, user, name.stored()}); pending && (!is_forced || pending->due != due))
+    return ec::already_exists;
+  const auto payload = std::to_string(suspended->id).append(is_forced ? forced_cancellation : "");
+  put_timer(txn, bot, user, {name, due, to_bytes(as_bytes(payload))});
   return ec::ok;
 }
 
@@ -336,8 +275,8 @@ void move_on(conversation_row& row, const bot_turn& turn, std::uint64_t new_lett
   // A conversation stands at one letter; another one that is tried meanwhile neither moves it there nor lets it go on.
   if (turn.what == bot_turn::outcome::done && turn.cause.letter != 0)
     go_on_behind(row, turn.cause.letter);
-  if (turn.what == bot_turn::outcome::set_aside && turn.pause && row.letter == 0) {
-    row.letter = turn.cause.letter != 0 ? turn.cause.letter : new_letter;
+  if (turn.makes_letter() && turn.pause && row.letter == 0) {
+    row.letter = turn.what == bot_turn::outcome::set_aside && turn.cause.letter != 0 ? turn.cause.letter : new_letter;
     if (row.status == conversation_status::running)
       row.status = conversation_status::stopped;
   }
@@ -354,7 +293,6 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     const bot_user_key who{bot, turn.user};
     auto conversation = get<table::conversations>(txn, who).value_or(conversation_row{});
     const auto attempts = conversation.attempts;
-    auto outside = turn.outside;
     if (!turn.is_final()) {
       row.failures += turn.is_checkpoint() ? 0 : 1;
       move_on(conversation, turn);
@@ -375,9 +313,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       if (auto queued = first_queued(txn, bot, turn.user, conversation.handled); queued && queued->first.last == turn.cause.position)
         erase<table::bot_queue>(txn, queued->first);
     } else if (turn.cause.what == kind::timer && !turn.marks.keeps_wait) {
-      if (auto timer = get<table::bot_timers>(txn, {bot, turn.cause.due, turn.user, turn.cause.timer.stored()}))
-        payload = to_bytes(timer->raw);
-      erase_timer(txn, bot, turn.user, turn.cause.timer, turn.what == bot_turn::outcome::set_aside);
+      payload = take_timer(txn, bot, turn);
     } else if (turn.cause.change != 0) {
       told_presence(txn, bot, turn.user, turn.cause.change);
     } else if (turn.cause.what == kind::sealed) {
@@ -388,6 +324,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
 
     auto number = turn.cause.letter;
     write_effects(txn, bot, turn);
+    if (turn.letter && turn.letter->what == letter_kind::step)  // the turn has set the timer for a new attempt, which the letter holds back
+      payload = take_timer(txn, bot, turn);
     ask_for_seals(txn, index, bot, turn, sent);
     sent += turn.messages;
     if (has_journals) {  // turn by turn, because a later turn of this entry may delete the journal or the timer
@@ -408,23 +346,9 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
         forget_letter(txn, bot, row, number);
     } else {
       ++row.failures;
-      dead_letter_row letter;
-      if (number != 0) {
-        letter = *get<table::dead_letters>(txn, {bot, number});
-        erase<table::letter_retries>(txn, {bot, number});
-      } else {
-        number = ++row.letters;
-        ++row.dead_letters;
-      }
-      const auto before = letter.attempts;
-      letter = {turn.user, index, now, before + attempts + 1, turn.cause, std::move(payload), turn.error, turn.trace, std::move(outside)};
-      letter.cause.letter = 0;
-      if (has_journals && turn.cause.mail.answers && is_erased(txn, turn.user))  // the letters of an erased person are deleted
-        letter = {id_of_actor("erased person"), index, now, 1, letter.cause, {}, std::string{answer_for_erased_error}, {}, {}};
-      put<table::dead_letters>(txn, {bot, number}, letter);
-      if (has_spans)
-        write_invocation_status(txn, {bot, letter.user, number}, status_of_dead_letter(turn));
     }
+    if (turn.makes_letter())
+      number = write_letter(txn, index, now, bot, row, turn, attempts, std::move(payload));
     move_on(conversation, turn, number);
     put<table::conversations>(txn, who, conversation);
     if (turn.what == bot_turn::outcome::set_aside && conversation.letter != number)
@@ -510,7 +434,7 @@ void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules) {
   write_charter(txn, bot, charter);
 }
 
-ec obey_order(write_txn& txn, const bot_order_given& order) {
+ec obey_order(write_txn& txn, log_index index, const bot_order_given& order) {
   using todo = bot_order_given::kind;
   auto bot = get<table::bots>(txn, {order.bot});
   if (!bot || (value(bot->release) == 0 && order.what != todo::remove && order.what != todo::hand_over))
@@ -546,37 +470,15 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       }
       return ec::ok;
     }
-    case todo::retry:
-      if (!get<table::dead_letters>(txn, {order.bot, order.number}))
-        return ec::not_found;
-      put<table::letter_retries>(txn, {order.bot, order.number}, {});
-      wake_letter(txn, order.bot, charter, order.number);
+    case todo::retry: {
+      const auto code = retry_letter(txn, order, *bot, charter);
       write_charter(txn, order.bot, charter);
-      return ec::ok;
-    case todo::drop: {
-      const auto letter = get<table::dead_letters>(txn, {order.bot, order.number});
-      if (!letter)
-        return ec::not_found;
-      wake_letter(txn, order.bot, charter, order.number);
-      forget_letter(txn, order.bot, *bot, order.number);
-      const bot_user_key whose{order.bot, letter->user};
-      if (auto conversation = get<table::conversations>(txn, whose)) {
-        go_on_behind(*conversation, order.number);
-        if (conversation->cause.letter == order.number) {  // it was being tried again
-          if (get<table::begun_turns>(txn, whose))
-            erase<table::begun_turns>(txn, whose);
-          erase_rows_of_turn(txn, order.bot, letter->user, conversation->turn + 1);
-          conversation->attempts = 0;
-          conversation->cause = {};
-          conversation->outside.clear();
-          auto status = read_invocation_status(txn, {order.bot, letter->user});
-          close_turn_phase(status);
-          write_invocation_status(txn, {order.bot, letter->user}, status);
-        }
-        put<table::conversations>(txn, whose, *conversation);
-      }
-      break;
+      return code;
     }
+    case todo::drop:
+      if (const auto code = drop_letter(txn, index, order, *bot, charter); code != ec::ok)
+        return code;
+      break;
     case todo::release: {
       if (!get<table::bot_releases>(txn, {order.bot, order.number}))
         return ec::not_found;
@@ -597,6 +499,7 @@ ec obey_order(write_txn& txn, const bot_order_given& order) {
       if (order.step != 0 && find_level(txn) >= level_of_checkpoints)
         return request_abort(txn, order.bot, order.user, order.step);
       return request_cancellation(txn, order.bot, order.user);
+    case todo::interrupt: return request_cancellation(txn, order.bot, order.user, true);
     case todo::kill: return request_kill(txn, order);
     case todo::remove:
       remove_bot(txn, order.bot, *bot);

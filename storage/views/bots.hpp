@@ -10,7 +10,7 @@
 // store would no longer be what its log says. So what changes here has a number, which a node names when it begins to run a bot (botStarted):
 //   0   A turn that had begun before its conversation, or its bot, was paused is refused.
 //   1   It counts: a pause keeps new turns from beginning, and that is the runner's business. A pause does not lead past a
-//       dead letter. Of dead letters at which nobody waits the newest dead_letters_at_rest_max are kept; in 0 all. Presence is
+//       dead letter. Below feature level 5, dead letters are evicted (letters.hpp); in 0 none. Presence is
 //       counted here; in 0 a runner says whatever it has heard.
 
 #include "messages/entries/entries.hpp"
@@ -55,8 +55,6 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user);
 /// cancellation ends its wait now, and the runner makes it a dead letter.
 void end_wait_without_step(write_txn& txn, const actor_row_key& row);
 
-/// Of one bot: dead letters at which no conversation stands, and which nobody tries again. One more, and the oldest goes.
-inline constexpr std::size_t dead_letters_at_rest_max = 1'000;
 /// In place of a dead letter's number, for who cannot know it yet.
 inline constexpr std::uint64_t letter_to_come = UINT64_MAX;
 // Presence: a user is online while a session of his stands. Each change has a number, and waits for its turn like a message. A bot is
@@ -84,6 +82,6 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
 /// By which rules the bot is judged from here on.
 void judge_by(write_txn& txn, const permalink& bot, std::uint16_t rules);
 /// ok, not_found; of a rollback also what judge_deployment says.
-ec obey_order(write_txn& txn, const bot_order_given& order);
+ec obey_order(write_txn& txn, log_index index, const bot_order_given& order);
 
 } // namespace signet::storage

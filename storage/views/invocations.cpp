@@ -31,7 +31,10 @@ invocation_row suspend(invocation_row row, const bot_turn& turn) {
   ++row.steps;
   row.calls = turn.marks.keeps_wait || changes_timer(turn, timers::wait_deadline{}, true);
   row.pinned = row.pinned || row.calls || turn.marks.begun;
-  row.retried = row.retried || turn.cause.letter != 0;
+  row.retried = row.retried || (turn.cause.letter != 0 && !turn.marks.keeps_caller);
+  row.is_shielded = turn.marks.shields;
+  row.has_deferred_cancellation =
+      row.has_deferred_cancellation && row.is_shielded; // or else this turn has set its timer
   return row;
 }
 
@@ -123,6 +126,8 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
   }
   work.begun.reset();
   auto& suspended = work.suspended;
+  if (suspended && turn.marks.defers_cancellation)
+    suspended->has_deferred_cancellation = true;
   const invocation_row fresh{turn.number, turn.release};
   const auto answered =
       suspended && ends_call(*suspended, turn) ? std::exchange(suspended, std::nullopt) : std::nullopt;

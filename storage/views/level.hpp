@@ -42,6 +42,8 @@ inline constexpr std::uint32_t level_of_copies = 3, level_of_journals = 3, level
 inline constexpr std::uint32_t level_of_checkpoints = 4, level_of_spans = 4;
 /// From this level on, journals are binary, and a turn can record the step that has caused it.
 inline constexpr std::uint32_t level_of_continued_steps = 5;
+/// From this level on, dead letters have terms and are never evicted, and callers wait for them.
+inline constexpr std::uint32_t level_of_outcomes = 5;
 /// Lower levels are only replayed.
 inline constexpr std::uint32_t level_served_min = 4;
 

@@ -59,7 +59,7 @@ std::unique_ptr<step_continuation> step_continuation::offer(scheduler_context& c
 
 /// Any other result needs the retries, checkpoints and requests of an ordinary turn.
 bool step_continuation::has_plain_result() const {
-  if (!result_ || result_->error || !result_->journal)
+  if (!result_ || result_->error || !result_->journal || result_->ending)
     return false;
   const bool wants_more = result_->begin || result_->read || result_->http || result_->needs_journal;
   return !wants_more && std::ranges::none_of(result_->outside, bots::is_external, &bots::outside_call::name) &&

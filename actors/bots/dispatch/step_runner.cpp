@@ -1,9 +1,11 @@
 #include "actors/bots/dispatch/step_runner.hpp"
 
 #include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "messages/util/hooks.hpp"
+#include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
@@ -349,6 +351,9 @@ void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversa
   auto turn = begin_turn(key, ended.due, where);
   auto& progress = ended.stored.progress;
   const auto outcome = bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now);
+  const bool is_parked = outcome && awaits_step(where, ended.step) &&
+                         bots::waits_for_operator(progress, *ended.result) &&
+                         context_.reads.level() >= storage::level_of_outcomes && !SIGNET_BUG("STEP_GIVEN_UP");
   if (outcome) {
     record_step_outcome(*outcome, ended.about, turn);
     forget_failure(key.first, ended.step);
@@ -357,18 +362,43 @@ void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversa
     failing_[key.first] = {ended.step, name.empty() ? "step" : name};
     const auto backoff_ms = value(context_.after(context_.rules.retry, progress.failures)) - value(context_.now.steady);
     turn.timers.push_back(attempt_timer(ended.step, ended.stored, wall_ms{value(turn.now) + backoff_ms}));
-    const storage::invocation_row suspended{.id = ended.step.invocation, .steps = ended.length};
-    const step_note note{find_note_of_awaited_step(key.second, suspended, queue_.rows_of(key.first)).name,
-                         ended.result->error.value(), clean(ended.result->trace, bot_trace_bytes_max)};
-    turn.rows.push_back(step_note_row(key.second, ended.about, note));
+    turn.rows.push_back(step_note_row(key.second, ended.about, note_of_failure(key, ended)));
   }
+  if (is_parked)
+    park(key, ended, turn);
   if (awaits_step(where, ended.step)) {
     begin_step_span(context_, where, ended.started, turn);
-    turn.span.value().wait = failing_.contains(key.first) ? invocation_state::retrying : invocation_state::running;
+    turn.span.value().wait =
+        is_parked || failing_.contains(key.first) ? invocation_state::retrying : invocation_state::running;
   }
-  if (ended.result->error)
-    report_failure(ended, name_as_actor(where.party.actor, key.first), outcome.has_value());
+  const auto actor = name_as_actor(where.party.actor, key.first);
+  if (is_parked)
+    context_.orders.emplace_back(tell_of_bot{"dead_letter", actor, turn.error, turn.trace, progress.failures});
+  else if (ended.result->error)
+    report_failure(ended, actor, outcome.has_value());
   queue_.end_turn(std::move(turn), {});
+}
+
+step_note step_runner::note_of_failure(const attempt_key& key, const attempt& ended) const {
+  const storage::invocation_row suspended{.id = ended.step.invocation, .steps = ended.length};
+  return {find_note_of_awaited_step(key.second, suspended, queue_.rows_of(key.first)).name, ended.result->error.value(),
+          clean(ended.result->trace, bot_trace_bytes_max)};
+}
+
+/// The letter holds back both the outcome and a new attempt, until an operator chooses one: see
+/// storage/views/letters.cpp.
+void step_runner::park(const attempt_key& key, const attempt& ended, bot_turn& turn) {
+  const auto note = note_of_failure(key, ended);
+  const stored_attempt renewed{.progress = {ended.stored.progress.wanted}, .company = ended.stored.company};
+  turn.timers = {attempt_timer(ended.step, renewed, ended.due)};
+  turn.rows.push_back(step_note_row(key.second, ended.about, note));
+  turn.what = bot_turn::outcome::set_aside;
+  turn.release = queue_.find(key.first)->party.work.suspended.value().release;
+  turn.error = clean("the step \"" + note.name + "\" has no attempts left, and its handler waits for it: " + note.error,
+                     bot_error_bytes_max);
+  turn.trace = note.trace;
+  add_letter(context_, letter_kind::step, ended.about, turn);
+  ++context_.counts.failures;
 }
 
 void step_runner::report_failure(const attempt& ended, const std::string& actor, bool is_final) {

@@ -75,6 +75,8 @@ private:
   bool record_with_continuation(const attempt_key& key, attempt& ended, const loaded_conversation& where);
   void forget_failure(const permalink& user, const step_id& step);
   void record(const attempt_key& key, attempt& ended, loaded_conversation& where);
+  step_note note_of_failure(const attempt_key& key, const attempt& ended) const;
+  void park(const attempt_key& key, const attempt& ended, bot_turn& turn);
   void report_failure(const attempt& ended, const std::string& actor, bool is_final);
   bot_turn begin_turn(const attempt_key& key, wall_ms due, loaded_conversation& where) const;
 

@@ -3,9 +3,11 @@
 #include "actors/bots/dispatch/bot_hosts.hpp"
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
 #include "actors/bots/scheduler/key_ids.hpp"
+#include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
@@ -65,15 +67,6 @@ bool settle_mail(scheduler_context& context, conversation_queue& queue, turn_in_
   return true;
 }
 
-/// Who waits for the answer of the invocation that this turn starts or resumes.
-std::optional<bots::actor_mail> find_caller(const turn_inputs& inputs) {
-  if (const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
-      came != nullptr && came->kind == bots::mail_kind::call)
-    return *came;
-  const auto& origin = inputs.journal.origin;
-  return origin && origin->mail.kind == bots::mail_kind::call ? std::optional{origin->mail} : std::nullopt;
-}
-
 bool is_about_to_act_outside(const bots::turn_result& result) {
   const auto is_external = [](const bots::http_wanted& wanted) { return bots::is_external(wanted.request.url); };
   return result.begin || (result.http && is_external(*result.http)) ||
@@ -97,7 +90,6 @@ void report_deleted_message(scheduler_context& context, const turn_in_progress& 
 } // namespace
 
 void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_conversation& where) {
-
   turn_in_progress what;
   auto& turn = what.turn;
   turn.user = user;
@@ -109,16 +101,22 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   context_.random.fill(turn.seed.raw);
   turn.outside = where.ahead.outside;
   if (turn.cause.letter != 0 && where.ahead.attempts == 0) {
-    turn.outside = context_.reads.outside_of(turn.cause.letter);
+    turn.outside = context_.reads.letter(turn.cause.letter).outside;
     reopen_safe_requests(turn.outside);
   }
   std::erase_if(turn.outside, is_read); // an attempt reads again unless a checkpoint holds the answer
+  const bool is_admitted = turn.cause.letter == 0 || admit_retry(context_, where, turn);
   const auto start = load_inputs(context_, queue_, where, what);
   begin_span(context_, queue_, where, what);
+  if (!is_admitted)
+    return decline_retry(context_, queue_, std::move(turn));
   if (serve_client(context_, queue_, what))
     return;
   using enum bots::turn_start::kind;
-  const bool is_settled = start.what != is_rejected && settle_mail(context_, queue_, what);
+  if (defers_cancellation(where, what))
+    turn.marks = {.defers_cancellation = true};
+  const bool is_settled =
+      turn.marks.defers_cancellation || (start.what != is_rejected && settle_mail(context_, queue_, what));
   if (start.what == runs)
     report_deleted_message(context_, what);
   if (!is_settled && (start.what == runs || start.what == resumes))
@@ -129,15 +127,16 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
     turn.seed = seed_without_handler;
     return queue_.end_turn(std::move(turn), {});
   }
+  if (const auto call = find_caller(*what.inputs);
+      call && start.what == is_rejected && (turn.cause.letter == 0 || turn.marks.keeps_caller))
+    refuse_caller(context_, *call, bots::erased_call_sentence, turn);
   if (start.what == is_rejected && turn.cause.letter == 0) {
-    if (const auto call = find_caller(*what.inputs))
-      refuse_caller(context_, *call, bots::erased_call_sentence, turn);
     if (const auto& call = what.inputs->receipt)
       refuse_caller(context_, *call, bots::erased_call_sentence, turn);
     if (is_tell_or_call(turn.cause) ? where.party.awaited.has_value() : interrupts_wait(turn.cause))
       turn.timers.push_back({timers::wait_deadline{}, {}, {}});
   }
-  queue_.reject_turn(std::move(turn), start.error);
+  queue_.reject_turn(std::move(what), start.error);
 }
 
 void bot_hosts::start_attempt(std::uint64_t host, turn_in_progress what, loaded_conversation& where) {

@@ -13,6 +13,8 @@ constexpr std::size_t place_digits = 4;
 constexpr char delay_suffix = 'w'; ///< every other key of the node ends in a hexadecimal digit
 static_assert(bots::row_bytes_max + bots::key_bytes_max + 64 < actor_content_bytes_max);
 
+constexpr std::uint8_t cancelled_origin_bit = 1, answered_origin_bit = 2;
+
 enum class origin_form : std::uint8_t { plain, recurring, traced, with_period };
 
 std::string place_text(std::size_t number) {
@@ -35,6 +37,15 @@ bots::table_row decode_read_row(bytes_view raw) {
   storage::reader in{raw};
   bots::table_row out{text_field(in), in.as<permalink>(), {in.flag(), {}}};
   out.value.data = to_bytes(in.rest());
+  return out;
+}
+
+invocation_origin decode_origin_row(bytes_view raw) {
+  storage::reader in{raw};
+  invocation_origin out{read_sender(in), read_place(in)};
+  const auto bits = in.u8();
+  out.was_cancelled = (bits & cancelled_origin_bit) != 0;
+  out.was_answered = (bits & answered_origin_bit) != 0;
   return out;
 }
 
@@ -101,8 +112,7 @@ journal load_journal(const journal_owner& owner, const storage::invocation_row& 
     if (row.key >= end)
       return false;
     if (row.key == prefix) {
-      storage::reader in{row.value.data};
-      out.origin = {read_sender(in), read_place(in), in.flag()};
+      out.origin = decode_origin_row(row.value.data);
       return true;
     }
     if (const auto of = row.key.substr(prefix.size(), place_digits); std::exchange(step, of) != of)
@@ -124,6 +134,11 @@ journal load_journal(const journal_owner& owner, const storage::invocation_row& 
       !std::ranges::all_of(stored, [&](stored_step& each) { return add_step(std::move(each), owner, out); }))
     out.steps.clear();
   return out;
+}
+
+std::optional<invocation_origin> find_stored_origin(std::uint64_t invocation, const row_scan& rows) {
+  const auto raw = find_row(journal_prefix(invocation), rows);
+  return raw ? std::optional{decode_origin_row(*raw)} : std::nullopt;
 }
 
 bool has_journal(std::uint64_t invocation, const row_scan& rows) {
@@ -186,7 +201,7 @@ void add_step_rows(journal_entry entry, std::span<const bots::table_row> read, c
 bot_row_change origin_row(std::uint64_t invocation, const invocation_origin& origin, journal_form form) {
   auto raw = encode_sender(origin.mail, form);
   append_place(raw, origin.place);
-  raw.push_back(origin.was_cancelled ? 1 : 0);
+  raw.push_back((origin.was_cancelled ? cancelled_origin_bit : 0) | (origin.was_answered ? answered_origin_bit : 0));
   return {journal_prefix(invocation), {}, {false, std::move(raw)}};
 }
 

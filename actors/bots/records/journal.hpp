@@ -29,6 +29,7 @@ struct invocation_origin {
   bots::actor_mail mail;
   mail_place place{};
   bool was_cancelled = false;
+  bool was_answered = false; ///< of a call, from feature level 5 on
 };
 
 struct journal {
@@ -47,6 +48,8 @@ struct journal {
 /// Reads the steps from `first` up to `invocation.steps`. The origin and the totals need all of them.
 journal load_journal(const journal_owner& owner, const storage::invocation_row& invocation, const row_scan& rows,
                      std::size_t first = 0);
+/// That of a call is always stored in this way.
+std::optional<invocation_origin> find_stored_origin(std::uint64_t invocation, const row_scan& rows);
 /// Whether any row of it is left.
 bool has_journal(std::uint64_t invocation, const row_scan& rows);
 bool has_journal_entry(std::uint64_t invocation, std::size_t position, const row_scan& rows);

@@ -66,17 +66,27 @@ struct fields<bots::message_sealed> {
   }
 };
 template <>
+struct fields<bots::signal_source> {
+  static auto of(auto& what) {
+    auto& [bot, actor, call] = what;
+    return std::tie(actor, call, bot);
+  }
+};
+template <>
 struct fields<bots::actor_mail> {
   static auto of(auto& what) {
-    auto& [kind, bot, actor, call, deadline, about, type, body, id, personal, due, cancels, reply_to, headers] = what;
-    return std::tie(kind, actor, call, type, body, id, bot, deadline, about, personal, due, cancels, reply_to, headers);
+    auto& [kind, bot, actor, call, deadline, about, type, body, id, personal, due, cancels, reply_to, headers, from] =
+        what;
+    return std::tie(kind, actor, call, type, body, id, bot, deadline, about, personal, due, cancels, reply_to, headers,
+                    from);
   }
 };
 template <>
 struct fields<bots::turn_request> {
   /// The cause is stored apart. bots::request_to_record has cleared all other fields.
   static auto of(auto& what) {
-    return std::tie(what.number, what.now, what.seed, what.state, what.outside, what.rows, what.timer_id, what.attempt);
+    return std::tie(what.number, what.now, what.seed, what.state, what.outside, what.rows, what.timer_id, what.attempt,
+                    what.again);
   }
 };
 template <>

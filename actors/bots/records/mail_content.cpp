@@ -1,6 +1,7 @@
 #include "actors/bots/records/mail_content.hpp"
 
 #include "actors/bots/records/journal.hpp"
+#include "messages/entries/letter_terms.hpp"
 #include "storage/tables/row_reader.hpp"
 
 namespace signet {
@@ -66,7 +67,7 @@ bytes encode_mail(const mail_content& what) {
 }
 
 mail_content decode_mail(bytes_view raw) {
-  mail_content out;
+  mail_content out{.is_failure = as_text(raw) == dropped_call_mail};
   storage::reader in{raw};
   if (!raw.empty() && raw.front() == 0) {
     const auto flags = in.u16();

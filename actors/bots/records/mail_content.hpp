@@ -32,8 +32,8 @@ struct mail_content {
   bool cancels = false; ///< see cancellations.hpp
   link reply_to{};
   trace_context trace{};   ///< of the turn that has sent it
-  bool is_failure = false; ///< a refusal for a client whose request has become a dead letter
-  std::string callback{};  ///< the timer of a used callback; in its signal, the id of its invocation
+  bool is_failure = false; ///< a refusal for a client whose request was given up
+  std::string callback{};  ///< the timer of a used callback; in its signal, see used_callback
   bots::text_map headers{};
 };
 bytes encode_mail(const mail_content& what);

@@ -1,14 +1,17 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 
 #include "actor_rules.hpp"
+#include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
 #include "actors/bots/scheduler/key_ids.hpp"
+#include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
+#include "messages/util/hooks.hpp"
 #include "schedule.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/retention/erasure.hpp"
@@ -81,14 +84,18 @@ bots::actor_mail mail_for_program(const storage::read_txn& txn, const permalink&
           .headers = std::move(content.headers)};
 }
 
-void answer_for_program(scheduler_context& context, const bots::actor_mail& answer, bot_turn& turn) {
-  const auto bot =
-      answer.bot.empty() ? context.standing.id : context.reads.bot_named(answer.bot).value_or(bot_standing{}).id;
-  if (!bot.is_zero())
-    turn.mail.push_back({bot,
-                         answer.actor,
-                         {static_cast<mail_head::kind>(answer.kind), answer.call},
-                         encode_mail({answer.type, answer.body})});
+void answer_for_program(scheduler_context& context, const bots::actor_mail& answer, bool is_failure, bot_turn& turn) {
+  const auto bot = open_call_of(context, answer).bot;
+  if (bot.is_zero())
+    return;
+  mail_content content{answer.type, answer.body};
+  if (is_failure) {
+    content.id = extend_path("failure", to_hex(turn.seed.view()));
+    content.trace = turn.trace_of_children();
+    content.is_failure = is_call_of_client(answer.call);
+  }
+  turn.mail.push_back(
+      {bot, answer.actor, {static_cast<mail_head::kind>(answer.kind), answer.call}, encode_mail(content)});
 }
 
 /// See delay_row.
@@ -128,8 +135,8 @@ public:
         bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
       out.content = encode_mail(content);
     }
-    if (inputs_.receipt)
-      answer_for_program(context_, *inputs_.receipt, turn_);
+    if (inputs_.receipt && !answers(*inputs_.receipt))
+      answer_for_program(context_, *inputs_.receipt, false, turn_);
     return std::nullopt;
   }
 
@@ -160,11 +167,12 @@ public:
 
   std::optional<std::string> add_journal() {
     using enum bots::journal_update::kind;
-    const bool ends_wait = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message;
+    const auto update = result_.journal ? result_.journal->what : keep;
+    const bool refuses_signal = update == keep && is_tell_or_call(turn_.cause) && has_outcomes();
+    const bool ends_wait = turn_.marks.resumes && turn_.cause.what != bot_cause::kind::message && !refuses_signal;
     turn_.marks.keeps_wait = can_keep_wait();
     if (ends_wait && interrupts_wait(turn_.cause) && turn_.cause.letter == 0 && !turn_.marks.keeps_wait)
       turn_.timers.insert(turn_.timers.begin(), {timers::wait_deadline{}, {}, {}});
-    const auto update = result_.journal ? result_.journal->what : keep;
     const auto& waiting = where_.party.work.suspended;
     const bool is_asking = waiting && !waiting->calls;
     const bool ends = ends_wait || (update == end && is_asking);
@@ -184,8 +192,11 @@ public:
 
   /// Call it when the turn is certain to end with this result.
   void cache_handler() {
-    if (turn_.marks.journal != journal_change::suspends)
+    if (turn_.marks.journal != journal_change::suspends) {
+      if (turn_.marks.resumes) // the program has discarded it, even if the wait goes on
+        queue_.cache().erase(turn_.user);
       return;
+    }
     auto& cache = turn_.continues_step() ? queue_.step_cache() : queue_.cache();
     if (turn_.continues_step())
       queue_.cache().follow(turn_.user, invocation_id(), journal_after_);
@@ -197,6 +208,12 @@ public:
 
 private:
   std::uint64_t invocation_id() const { return turn_.marks.resumes ? inputs_.invocation->id : turn_.number; }
+
+  bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
+
+  bool answers(const bots::actor_mail& call) const {
+    return std::ranges::any_of(result_.mail, [&](const bots::actor_mail& mail) { return answers_call(mail, call); });
+  }
 
   permalink about(const permalink& said) const { return where_.party.actor.empty() ? turn_.user : said; }
 
@@ -260,7 +277,8 @@ private:
     const auto& origin = inputs_.journal.origin;
     const bool was_cancelled =
         turn_.marks.resumes && ((came != nullptr && came->cancels) || (origin && origin->was_cancelled));
-    content.follows_retry = turn_.cause.letter != 0 || (waiting && waiting->calls && waiting->retried) || was_cancelled;
+    content.follows_retry = (turn_.cause.letter != 0 && !turn_.marks.keeps_caller) ||
+                            (waiting && waiting->calls && waiting->retried) || was_cancelled;
   }
 
   std::optional<std::string> find_cycle(const bots::actor_mail& call) {
@@ -336,8 +354,7 @@ private:
                                     .skipped = before.length(),
                                     .wait = continues ? before.wait : before.length() + 1,
                                     .form = form()};
-    if (came != nullptr)
-      add_origin(*came);
+    add_origin(came);
     const auto signal_about = is_tell_or_call(turn_.cause) && sender != after.about ? sender : permalink{};
     journal_entry entry{.request = std::move(request),
                         .path = after.path,
@@ -355,6 +372,9 @@ private:
     if (!turn_.marks.keeps_wait)
       add_timers_of_wait();
     turn_.marks.journal = journal_change::suspends;
+    turn_.marks.shields = update.shielded && has_outcomes() && !SIGNET_BUG("UNDO_CANCELLED");
+    if (turn_.marks.resumes && inputs_.invocation->has_deferred_cancellation && !turn_.marks.shields)
+      turn_.timers.push_back(cancellation_timer(invocation_id()));
     return std::nullopt;
   }
 
@@ -363,15 +383,19 @@ private:
     return came.kind == bots::mail_kind::tell && form() == journal_form::binary;
   }
 
-  void add_origin(const bots::actor_mail& came) {
+  /// `came`: null if the cause is no mail.
+  void add_origin(const bots::actor_mail* came) {
     auto& origin = journal_after_.origin;
-    if (!came.answers())
-      origin = {{came.kind, came.bot, came.actor, came.call}, inputs_.sent_at};
-    else if (came.cancels && origin) // no second cancellation interrupts the compensation
-      origin->was_cancelled = true;
-    else
+    const bool is_new = came != nullptr && !came->answers();
+    if (is_new)
+      origin = {{came->kind, came->bot, came->actor, came->call}, inputs_.sent_at};
+    if (!origin)
       return;
-    if (!has_origin_in_entry(came))
+    const bool is_cancelled = came != nullptr && came->cancels; // no second cancellation interrupts the compensation
+    const bool is_answered = origin->mail.kind == bots::mail_kind::call && has_outcomes() && answers(origin->mail);
+    origin->was_cancelled = origin->was_cancelled || is_cancelled;
+    origin->was_answered = origin->was_answered || is_answered;
+    if ((is_new && !has_origin_in_entry(*came)) || is_cancelled || is_answered)
       turn_.rows.push_back(origin_row(invocation_id(), *origin, form()));
   }
 
@@ -472,9 +496,9 @@ bool has_acted_outside(const bot_turn& turn) {
   return std::ranges::any_of(turn.outside, bots::is_external, &bot_outside_call::name);
 }
 
-void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence,
-                   bot_turn& turn) {
-  answer_for_program(context, bots::refusal_of(call, sentence), turn);
+void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn,
+                   bool is_failure) {
+  answer_for_program(context, bots::refusal_of(call, sentence), is_failure, turn);
 }
 
 std::optional<std::string> read_rows(const row_scan& rows, const bots::rows_wanted& wanted,
@@ -502,6 +526,7 @@ std::optional<result_refusal> take_result(scheduler_context& context, conversati
   note_cancellation(context, queue, of.inputs->content.what, turn);
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause) && !(turn.span && turn.span->is_killed);
+    settle_failure(context, *queue.find(turn.user), *of.inputs, result.rule, turn);
   } else {
     if (auto wrong =
             bots::validate_journal_update(of.inputs->content.what, turn.marks.resumes, turn.cause.letter != 0, result))
@@ -516,10 +541,10 @@ std::optional<result_refusal> take_result(scheduler_context& context, conversati
     if (turn.span && !turn.marks.keeps_wait)
       turn.span->wait = wait_after(result);
   }
-  if (!turn.has_more())
-    return std::nullopt;
-  if (auto excess = validate_turn_size(turn, result.messages))
+  if (auto excess = turn.has_more() ? validate_turn_size(turn, result.messages) : std::nullopt)
     return result_refusal{*excess, true};
+  if (!of.is_given_up())
+    settle_ending(context, *queue.find(turn.user), of, result, turn);
   writer.cache_handler();
   return std::nullopt;
 }

@@ -25,8 +25,9 @@ bots::table_row seen_row(bot_row_change row);
 inline constexpr std::string_view files_outage = "files", queries_outage = "queries";
 /// Whether an effect or a request of this turn has been answered.
 bool has_acted_outside(const bot_turn& turn);
-/// Adds to the turn of a rejected invocation the refusal for its caller.
-void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn);
+/// Adds a refusal that no handler has made. `is_failure`: a client is to see it as a failure of the bot.
+void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn,
+                   bool is_failure = false);
 /// Of the payload of timers::question_timeout or timers::cancellation.
 std::uint64_t number_in(bytes_view payload);
 /// Such a cause resumes a handler only as a signal.

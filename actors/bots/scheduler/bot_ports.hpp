@@ -50,6 +50,7 @@ struct cause_content {
   bool is_failure = false;
   std::string callback{};
   storage::invocation_phase letter{};  ///< of the dead letter that is tried again
+  bool is_forced = false;              ///< a cancellation that also ends a shielded wait
 };
 
 struct run_bot_turn;
@@ -91,8 +92,11 @@ public:
   };
   /// Dead letters from `first` on that the operator wants tried again, at most `max`, in order.
   virtual std::vector<retry> retries(std::uint64_t first, std::size_t max) = 0;
-  /// What the attempts that ended in this dead letter have done outside.
-  virtual std::vector<bot_outside_call> outside_of(std::uint64_t letter) = 0;
+  virtual storage::dead_letter_row letter(std::uint64_t number) = 0;
+  virtual std::optional<storage::letter_terms_row> terms_of(std::uint64_t letter) = 0;
+  virtual bool has_too_many_letters(const permalink& sender) = 0;
+  /// Whether an answer to this call of any bot would still reach its caller.
+  virtual bool is_awaited(const open_call& call) = 0;
   virtual std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) = 0;
   virtual cause_content content_of(const permalink& user, const bot_cause& cause, bool with_signature) = 0;
   /// What the program is asked, without its settings.
@@ -217,7 +221,7 @@ struct run_bot_turn {
   std::vector<bots::row_range> rows{};
   std::optional<std::string> given_up{};
   bool with_signature = false;
-  std::uint32_t contract = bots::contract_of_journals;
+  std::uint32_t contract = 0;  ///< 0: that of the feature level
   turn_marks marks{};
   std::optional<cause_content> content{};  ///< nothing: what the views say
   std::vector<bots::journal_step> journal{};

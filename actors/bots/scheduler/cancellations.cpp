@@ -35,6 +35,18 @@ bool cancels(const bots::actor_mail& cancel, const mail_place& place, const invo
          origin.mail.actor == cancel.actor && (cancel.call == 0 || cancel.call == origin.mail.call);
 }
 
+bot_timer cancellation_timer(std::uint64_t invocation) {
+  return {timers::cancellation{}, wall_ms{invocation}, to_bytes(as_bytes(std::to_string(invocation)))};
+}
+
+bool defers_cancellation(const loaded_conversation& where, const turn_in_progress& what) {
+  const auto& inputs = *what.inputs;
+  const auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
+  const bool is_first_attempt = what.turn.cause.letter == 0 && !where.is_bound();
+  return what.turn.marks.resumes && mail != nullptr && mail->cancels && is_first_attempt &&
+         inputs.invocation->is_shielded && !inputs.content.is_forced && where.party.status.killed == 0;
+}
+
 bool was_cancelled(conversation_queue& queue, const permalink& user, const bots::actor_mail& mail,
                    const mail_place& place) {
   auto& has_any = queue.find(user)->may_have_cancellations;

@@ -25,4 +25,9 @@ void note_cancellation(scheduler_context& context, conversation_queue& queue, co
 void finish_cancellation(scheduler_context& context, conversation_queue& queue, const bots::actor_mail& marker,
                          bot_turn& turn);
 
+/// The timer with which a turn delivers a cancellation that was deferred.
+bot_timer cancellation_timer(std::uint64_t invocation);
+/// Whether the cause of this turn is a cancellation that must wait, because the handler may be compensating.
+bool defers_cancellation(const loaded_conversation& where, const turn_in_progress& what);
+
 } // namespace signet

@@ -4,12 +4,15 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
+#include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
 
 /// The number of such a call is the inbox position of the request with these bits, which no turn number reaches.
 constexpr std::uint64_t client_call_bit = bots::call_member_step / 2, confirm_bit = client_call_bit / 2;
+/// From feature level 5 on: the sender waits only briefly, and cannot ask for the outcome later.
+constexpr std::uint64_t hook_bit = confirm_bit / 2;
 
 constexpr std::uint64_t late_refusal_ms = 1'000;
 constexpr std::string_view closed_callback_sentence = "This link has expired or has already been used.";
@@ -18,6 +21,26 @@ struct refusal_body {
   std::string sentence{};
   SIGNET_JSON_FIELDS(sentence)
 };
+
+/// What the signal of a callback says about it. Stored data: below feature level 5, it has only the invocation.
+struct used_callback {
+  std::uint64_t invocation = 0;
+  wall_ms expires{};
+  timer_name timer{};
+};
+
+std::string to_text(const used_callback& used) {
+  return std::to_string(used.invocation) + " " + to_string(used.expires) + " " + used.timer.stored();
+}
+
+used_callback parse_used_callback(std::string_view text) {
+  const auto take_number = [&] {
+    const auto word = text.substr(0, text.find(' '));
+    text.remove_prefix(std::min(text.size(), word.size() + 1));
+    return number_in(as_bytes(word));
+  };
+  return {take_number(), wall_ms{take_number()}, std::string{text}};
+}
 
 bool is_actor_request(const bots::message_arrived& message) {
   return message.type == actor_request_type && message.content_type == actor_request_content_type;
@@ -38,9 +61,9 @@ public:
       refuse(request && !request->callback.empty() ? refusal_type : failure_type, why.context, message.link);
       return end(turn_span::role::request);
     }
-    mail_head head{mail_head::kind::call,
-                   client_call_bit | (request->confirm ? confirm_bit : 0) | value(message.position), bots::no_deadline,
-                   turn_.user};
+    const bool is_hook = request->headers.contains(std::string{hook_header}) && has_outcomes();
+    const auto bits = client_call_bit | (request->confirm ? confirm_bit : 0) | (is_hook ? hook_bit : 0);
+    mail_head head{mail_head::kind::call, bits | value(message.position), bots::no_deadline, turn_.user};
     // It has no reply_to, so that a client cannot take another message of the actor for the response.
     mail_content content{.type = request->type,
                          .body = to_bytes(as_bytes(request->body)),
@@ -56,7 +79,7 @@ public:
   }
 
   void respond(const bots::actor_mail& answer) {
-    const bot_cause request{.position = inbox_position{answer.call % confirm_bit}, .timer = {}, .seal = {}};
+    const bot_cause request{.position = inbox_position{answer.call % hook_bit}, .timer = {}, .seal = {}};
     // A program could answer a call that nobody has made.
     if (answer.type.empty() || value(request.position) == 0 ||
         request.position > queue_.find(turn_.user)->ahead.handled)
@@ -86,8 +109,9 @@ public:
               : std::nullopt;
     if (type) {
       turn_.timers.push_back({content_.callback, {}, {}});
-      send(party.actor, {.about = came.about},
-           {.type = *type, .body = came.body, .callback = std::to_string(party.status.wait.id)});
+      const auto id = party.status.wait.id;
+      const auto used = has_outcomes() ? to_text({id, timer->due, timer->timer}) : std::to_string(id);
+      send(party.actor, {.about = came.about}, {.type = *type, .body = came.body, .callback = used});
     }
     send(came.actor, {type ? mail_head::kind::answer : mail_head::kind::refusal, came.call, {}, came.about},
          {"text", to_bytes(as_bytes(type ? "" : closed_callback_sentence))});
@@ -104,6 +128,8 @@ public:
   }
 
 private:
+  bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
+
   result<std::string> find_actor(const actor_request& request) {
     if (request.callback.empty())
       return context_.reads.check_request(context_.standing.program, turn_.user, request.actor, request.type).map([&] {
@@ -153,8 +179,19 @@ private:
 
 bool is_call_of_client(std::uint64_t call) { return call / client_call_bit == 1; }
 
+bool is_attended_call(std::uint64_t call) { return (call & (confirm_bit | hook_bit)) == confirm_bit; }
+
 bool is_callback_of_other_invocation(const cause_content& signal, std::uint64_t invocation) {
-  return !signal.callback.empty() && signal.callback != std::to_string(invocation);
+  return !signal.callback.empty() && parse_used_callback(signal.callback).invocation != invocation;
+}
+
+bool renew_callback(const cause_content& signal, bot_turn& turn) {
+  const auto used = parse_used_callback(signal.callback);
+  if (!used.timer.is<timers::callback_expiry>())
+    return false;
+  const auto payload = std::to_string(used.invocation) + " " + std::get<bots::actor_mail>(signal.what).type;
+  turn.timers.push_back({used.timer, used.expires, to_bytes(as_bytes(payload))});
+  return true;
 }
 
 std::optional<std::string> find_answered_callback(const cause_content& content) {
@@ -188,7 +225,7 @@ bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in
   else if (what.turn.cause.timer.is<timers::callback_expiry>())
     turn.end(turn_span::role::internal);
   else if (!content.callback.empty() && !what.turn.marks.resumes && !queue.find(what.turn.user)->party.awaited)
-    queue.reject_turn(std::move(what.turn), bots::unawaited_callback_error);
+    queue.reject_turn(std::move(what), bots::unawaited_callback_error);
   else
     return false;
   return true;

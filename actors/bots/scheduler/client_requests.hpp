@@ -15,6 +15,10 @@ namespace signet {
 
 /// Whether a call with this number comes from a client.
 bool is_call_of_client(std::uint64_t call);
+/// Whether the client that has made this call waits for its outcome, or can ask for it later.
+bool is_attended_call(std::uint64_t call);
+/// Makes the URL of a callback valid again, in the turn that has refused its signal. False: the signal has none.
+bool renew_callback(const cause_content& signal, bot_turn& turn);
 std::optional<trace_context> find_traceparent(const bots::message_arrived& message);
 /// Ends the turn if it is one of those above that run no handler. False: it is another one.
 bool serve_client(scheduler_context& context, conversation_queue& queue, turn_in_progress& what);

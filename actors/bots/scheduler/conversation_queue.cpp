@@ -2,8 +2,10 @@
 
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/recurring_timers.hpp"
 #include "actors/bots/scheduler/signals.hpp"
+#include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "messages/entries/actor_request.hpp"
 #include "storage/views/bots.hpp"
@@ -35,7 +37,7 @@ void count_durable_turn(const ended_turn& durable, bot_picture& counts) {
   for (const auto& mail : durable.turn.mail)
     counts.calls += !mail.head.answers();
   counts.turns += durable.turn.what == bot_turn::outcome::done;
-  counts.dead_letters += durable.turn.what == bot_turn::outcome::set_aside;
+  counts.dead_letters += durable.turn.makes_letter();
 }
 
 } // namespace
@@ -346,8 +348,8 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   if (turn.is_final())
     set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
   // Mail waits only if its sender's kind has the backlog, which must not delay other kinds.
-  const bool can_wait = turn.what == bot_turn::outcome::done && messages.empty() && turn.timers.empty() &&
-                        results.empty() && !turn.marks.keeps_wait &&
+  const bool can_wait = turn.what == bot_turn::outcome::done && !turn.letter && messages.empty() &&
+                        turn.timers.empty() && results.empty() && !turn.marks.keeps_wait &&
                         (turn.mail.empty() || ready_.size_of(kind_of(where.party.actor)) >= context_.rules.backlog_min);
   const auto& added = unwritten_.push({.turn = std::move(turn),
                                        .messages = std::move(messages),
@@ -365,15 +367,22 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
 void conversation_queue::fail_turn(turn_in_progress what, std::string_view error, std::string_view trace,
                                    const bots::failure_rule& rule) {
   auto& turn = what.turn;
-  if (retries_.record_failure(conversations_.at(turn.user), what, error, trace, rule))
+  auto& where = conversations_.at(turn.user);
+  if (retries_.record_failure(where, what, error, trace, rule))
     return run_again(std::move(what));
+  if (what.is_given_up() && !what.inputs)
+    load_inputs(context_, *this, where, what);
+  if (what.is_given_up())
+    settle_failure(context_, where, *what.inputs, rule, turn);
   if (what.is_given_up() && turn.cause.mail.answers)
     note_cancellation(context_, *this, context_.reads.content_of(turn.user, turn.cause, false).what, turn);
   end_turn(std::move(turn), {}, std::move(what.checkpoints));
 }
 
-void conversation_queue::reject_turn(bot_turn turn, std::string_view error) {
+void conversation_queue::reject_turn(turn_in_progress what, std::string_view error) {
+  auto& turn = what.turn;
   turn.what = bot_turn::outcome::set_aside;
+  add_letter(context_, letter_kind::report, person_behind(conversations_.at(turn.user), *what.inputs, turn), turn);
   turn.error = error;
   ++context_.counts.failures;
   context_.orders.emplace_back(tell_of_bot{
@@ -435,6 +444,9 @@ void conversation_queue::take_back(std::size_t at, const std::string& why) {
   if (turn.span)
     turn.span->wait = invocation_state::none;
   turn.marks.journal = journal_change::unchanged;
+  turn.marks.ended = invocation_end::none;
+  turn.marks.shields = turn.pause = false;
+  turn.letter.reset();
   fail_turn({.turn = std::move(turn), .checkpoints = std::move(checkpoints)}, why);
 }
 

@@ -39,6 +39,7 @@ public:
   void came_or_went(const permalink& user);
   /// Adds its task, if an operator wants this dead letter tried again.
   void find_retry(std::uint64_t letter);
+  void search_tasks() { finder_.search_tasks(); }
 
   // Running turns.
   /// The conversations whose turn may start.
@@ -85,7 +86,7 @@ public:
   void fail_turn(turn_in_progress what, std::string_view error, std::string_view trace = {},
                  const bots::failure_rule& rule = {});
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
-  void reject_turn(bot_turn turn, std::string_view error);
+  void reject_turn(turn_in_progress what, std::string_view error);
 
   // Writing turns.
   const std::deque<ended_turn>& ended() const { return unwritten_.all(); }

@@ -35,7 +35,7 @@ void due_steps::follow_durable(const bot_turn& turn, wall_ms now) {
   if (turn.marks.keeps_wait)
     add(turn.user, turn.cause.timer, turn.cause.due);
   for (const auto& each : turn.timers)
-    if (each.name.is<timers::step_attempt>() && each.due <= now)
+    if (each.name.is<timers::step_attempt>() && each.due <= now && !turn.letter)
       add(turn.user, each.name, each.due);
   mark_changed(turn.user);
 }

@@ -123,11 +123,14 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
                                   : context.standing.program.wants_signatures;
   turn_inputs inputs{context.reads.content_of(turn.user, cause, with_signature),
                      context.reads.invocation_of(turn.user, cause.letter)};
+  if (turn.marks.manner == retry_manner::cancels)
+    inputs.content.what.emplace<bots::actor_mail>(bots::cancellation()).call = inputs.retried.value().id;
   const bool is_erased = inputs.content.is_user_erased;
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
   if (inputs.invocation) {
     inputs.journal = find_journal(context, queue, turn, *inputs.invocation);
-    present_as_answer(queue, turn, inputs);
+    if (turn.marks.manner != retry_manner::cancels)
+      present_as_answer(queue, turn, inputs);
   }
   inputs.sent_at = cause.timer.is<timers::delayed_tell>()
                        ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place

@@ -31,7 +31,7 @@ from .keys import decode_key, encode_key
 from .outside import Response
 from .protocol import CALL_TIMER, HOUR_MS
 from .tables import Table
-from .waits import Call, Wait
+from .waits import Call, Signal, Wait
 
 __all__ = [
     "CALL_TIMER",
@@ -43,6 +43,7 @@ __all__ = [
     "Error",
     "Kind",
     "Response",
+    "Signal",
     "Table",
     "Wait",
     "decode_key",

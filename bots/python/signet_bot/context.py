@@ -14,7 +14,7 @@ from .outside import Response
 from .protocol import HOUR_MS, PROGRESS_CHARACTERS_MAX, Json, text_size
 from .step_closures import bind_variables, check_takes_key
 from .tables import Table
-from .waits import ActorCall, Call, Group, Question, Single, Tells, Timeout, Wait
+from .waits import ActorCall, Call, Group, Question, Signal, Single, Tells, Timeout, Wait
 
 NO_KEY = object()
 
@@ -138,8 +138,13 @@ class Context:
         return Table(self._execution, name)
 
     def refuse(self, sentence: str) -> NoReturn:
-        """Ends the handler. Nothing that it did in this turn counts, and the sender is told. This is not a failure."""
-        raise Refused(sentence)
+        """Refuses the message, mail, answer or signal that has just arrived: this turn is undone, and its sender is told.
+
+        After an answer or a signal, the handler waits again. After any other wait, the turn counts, and the handler ends.
+        """
+        execution = self._execution
+        execution.turn.refusal, execution.waits.has_failed = Refused(sentence), True
+        raise execution.turn.refusal
 
     def validate(self, holds: Any, sentence: str) -> None:
         if isinstance(holds, str) and isinstance(sentence, bool):
@@ -257,14 +262,14 @@ class Context:
         bound, variables = bind_variables(function)
         return Call(self._execution, Member(step=StepFunction(name, bound, variables, policy, place)), place)
 
-    def signal(self, type: str) -> Call:
+    def signal(self, type: str) -> Signal:
         """`await` gives the text or JSON value of the next tell or call of this type, which may already be in the mailbox."""
         if not self.actor:
             raise Error("only an actor receives signals; in a conversation, use c.ask")
         if not (isinstance(type, str) and type):
             raise Error('c.signal takes the type of a mail, as in c.signal("Decide")')
         limits.TYPE_BYTES.check(text_size(type))
-        return Call(self._execution, Member(signal=type))
+        return Signal(self._execution, Member(signal=type))
 
     def callback(self, type: str, expires_in_ms: float = 7 * 24 * HOUR_MS) -> str:
         """A secret URL that works once, while this invocation runs. `c.signal(type)` gives the JSON value that is posted to it."""

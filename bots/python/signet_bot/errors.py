@@ -19,14 +19,25 @@ class FinalError(Error):
 class CallFailed(Exception):
     """A step has failed finally, the callee has refused or failed, the call would deadlock, the wait is `late`, or this invocation was `cancelled`.
 
-    A handler that does not catch it refuses its input with the same sentence.
+    If it leaves the handler, the sender is refused with the same sentence. If nobody can act on that, it becomes a dead letter.
     """
 
-    abandoned_step: str | None = None  # kept here too, because a finally block can await more steps
+    #: For the operator: what has failed, without its content. None: the handler has raised it by itself.
+    subject: str | None = None
+    #: The work has not been refused, but has timed out or run out of attempts. Its outcome is unknown.
+    is_given_up = False
+    #: It has ended a wait that came after another failure.
+    follows_failure = False
 
     def __init__(self, sentence: str, late: bool = False, cancelled: bool = False) -> None:
         super().__init__(sentence)
         self.late, self.cancelled = late, cancelled
+
+
+def failure_of(subject: str, sentence: str, late: bool = False, is_given_up: bool = False) -> CallFailed:
+    failure = CallFailed(sentence, late)
+    failure.subject, failure.is_given_up = subject, late or is_given_up
+    return failure
 
 
 class Refused(BaseException):

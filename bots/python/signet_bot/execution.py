@@ -7,7 +7,7 @@ from .cause import Cause
 from .errors import Error
 from .journal import Journal
 from .pending_waits import PendingWaits
-from .protocol import Json, write_bytes
+from .protocol import CONTRACT_OF_OUTCOMES, Json, write_bytes
 from .recorded_settings import RecordedSettings
 from .suspension import Suspension
 from .turn import Turn
@@ -42,20 +42,39 @@ class Execution:
         #: Only while the node checks a journal: is given the name and the function of each step.
         self.observe_step: Callable[[str, Callable[[str], Any]], None] | None = None
         self._answered_in: Turn | None = None
+        self._has_replied_to_person = False  # in an earlier turn, since the person's last message
         self.take_request(asked)
 
     def take_request(self, asked: Json) -> None:
         """These inputs are not recorded, so replayed turns get them from the newest request."""
         self.config: dict[str, str] = asked.get("config", {})
         self.is_moved: bool = asked.get("moved", False)
+        #: The node has feature level 5, and so takes the fields for endings, shielded waits and refused signals.
+        self.has_outcomes: bool = asked.get("contract", 1) >= CONTRACT_OF_OUTCOMES
 
     def begin_turn(self, turn: Turn) -> None:
+        if self.cause.message:
+            self._note_replies()
         self.waits.end_suspension()
         self.turn = turn
         self.journal.begin_turn(turn.request)
 
-    def undo_turn(self) -> None:
-        self.turn.undo()
+    def _note_replies(self) -> None:
+        suspension = self.waits.suspension
+        if suspension and suspension.kind == "ask":  # the person's answer is awaited like a new message
+            self._has_replied_to_person = False
+        elif any(each.get("to", self.cause.user) == self.cause.user for each in self.turn.outputs.messages):
+            self._has_replied_to_person = True
+
+    @property
+    def is_awaited(self) -> bool:
+        """Its caller, or the person who has written to it, has had no answer yet."""
+        if self.cause.is_call:
+            return not self.has_answered
+        return bool(self.cause.message) and not self._has_replied_to_person
+
+    def undo_turn(self, keeps_wait: bool = False) -> None:
+        self.turn.undo(keeps_wait)
         self.waits.end_suspension()
         if self._answered_in is self.turn:
             self._answered_in = None

@@ -15,10 +15,16 @@ MESSAGE_CHARACTERS_MAX = 500
 NOT_AWAITABLE = "only async functions and waits, such as c.run, c.call and c.sleep, can be awaited; remove this await"
 
 
+def trace_of(why: BaseException) -> str:
+    """Without the frames of this package, unless it has no others."""
+    frames = list(traceback.walk_tb(why.__traceback__))
+    own = [each for each in frames if each[0].f_globals.get("__package__") != __package__]
+    return "".join(f"{frame.f_code.co_filename}:{line} in {frame.f_code.co_name}\n" for frame, line in own or frames)
+
+
 def describe(why: BaseException) -> Json:
     """Exceptions other than Error may quote a message, so only their type and place are recorded in production."""
-    frames = traceback.walk_tb(why.__traceback__)
-    trace = "".join(f"{frame.f_code.co_filename}:{line} in {frame.f_code.co_name}\n" for frame, line in frames)
+    trace = trace_of(why)
     if isinstance(why, Error):
         return {"error": str(why), "trace": trace}
     if (run := current_run.get()) and run.is_verbose:

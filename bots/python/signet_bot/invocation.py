@@ -4,7 +4,6 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import json
-import sys
 import types
 from typing import Any, Callable
 
@@ -13,21 +12,18 @@ from .coroutines import watch_unawaited
 from .determinism import make_deterministic
 from .diagnostics import Run, current_run
 from .earlier_states import EarlierStates
+from .endings import end_invocation, refuse_input, refuse_signal
 from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .execution import READ_ONLY, Execution
+from .failures import trace_of
 from .fingerprint import MOVED, Fingerprints
 from .members import Member
-from .messages import reply_object
 from .protocol import Json
 from .routing import Route
+from .suspension import Suspension
 from .turn import Turn
 from .wrapped_state import join_state, split_state
 
-NOBODY_TO_TELL = "the handler refused its input or did not catch a failed call, and no caller or user can be told"
-ABANDONED = (
-    "did not finish after an earlier wait had failed, so a compensation may be incomplete; "
-    "check the service, and then drop this letter, or catch the failure and retry"
-)
 RETURNED_VALUE = (
     "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
 )
@@ -60,7 +56,10 @@ class Invocation:
         self._unawaited: list[str] = []
         self._state_text = ""  # with which the handler has begun its wait
         self._continues = False  # the cause of the newest turn has not ended the wait
-        self._has_refused = self._has_returned_value = False
+        self._has_returned_value = False
+        self._signal: Json | None = None  # that has resumed the newest turn, and that the handler can refuse
+        self._keeps_wait = False  # the newest turn has refused a signal or the answer to a question
+        self._ending: Json = {}
 
     def __del__(self) -> None:
         # The garbage collector may interrupt ContextVar.set, which crashes if its context is changed meanwhile.
@@ -111,7 +110,11 @@ class Invocation:
         except (Refused, CallFailed) as why:
             if not self.is_at_live_turn:
                 raise Error("it ends") from None
-            self._refuse(why)
+            self._end_with(why)
+        else:
+            # A finally block has begun to wait, but the refusal of a signal does not end the handler.
+            if self._signal and execution.turn.refusal and execution.waits.suspension and not self._continues:
+                self._end_with(execution.turn.refusal)
         if self._continues:
             return self._result_within_wait(request)
         execution.check_moved_turn()
@@ -181,6 +184,7 @@ class Invocation:
         self.is_at_live_turn = is_live
         if self._continues:
             return True
+        self._signal = suspension.lone_signal if execution.has_outcomes else None
         execution.begin_turn(Turn(request, is_live, self._state_text, suspension.mail))
         return self._resume()
 
@@ -216,27 +220,18 @@ class Invocation:
             code = getattr(getattr(handler, "__wrapped__", handler), "__code__", None)
             raise Error(f"{code.co_filename}:{code.co_firstlineno}: {RETURNED_VALUE}" if code else RETURNED_VALUE)
 
-    def _refuse(self, why: Refused | CallFailed) -> None:
-        execution, cause = self.execution, self.execution.cause
-        if isinstance(why, CallFailed) and (step := why.abandoned_step or execution.waits.abandoned_step):
-            raise Error(f'the step "{step}" {ABANDONED}') from None
-        self._has_refused = True
-        self._warn_about_tells()
-        execution.undo_turn()
-        if not execution.has_answered and execution.answer("refusal", str(why)):
-            return
-        if cause.user:
-            reply_object(execution, "Refusal", {"sentence": str(why)}, {"to": cause.user} if cause.actor else {})
-        elif not (isinstance(why, CallFailed) and why.cancelled):
-            raise Error(NOBODY_TO_TELL) from None
-
-    def _warn_about_tells(self) -> None:
-        turn, actor = self.execution.turn, self.execution.cause.actor
-        kinds = sorted({each["actor"].partition("/")[0] for each in turn.outputs.mail if "kind" not in each})
-        if kinds and not turn.lacking:
-            owner = "the kind " + actor.partition("/")[0] if actor else "a conversation"
-            what = f"ended with a refusal or an uncaught failed wait, which discarded its tells to {', '.join(kinds)}"
-            print(f"warning: a handler of {owner} {what}; catch the failure and return normally", file=sys.stderr)
+    def _end_with(self, why: Refused | CallFailed) -> None:
+        execution = self.execution
+        self._ending = {"ending": {"as": "refused", "heard": True}} if execution.has_outcomes else {}
+        if self._signal and isinstance(why, Refused):
+            self._keeps_wait = True
+            self._ending["ending"]["heard"] = refuse_signal(execution, self._signal, str(why))
+            self._ending["trace"] = trace_of(why)
+        elif self.turns_seen == 1 or "message" in execution.turn.request:
+            self._keeps_wait = True
+            refuse_input(execution, str(why))
+        else:
+            self._ending = end_invocation(execution, why)
 
     @property
     def is_within_wait(self) -> bool:
@@ -246,9 +241,7 @@ class Invocation:
     def _result_within_wait(self, request: Json) -> Json:
         suspension = self.execution.waits.suspension
         assert suspension
-        out: Json = {
-            "journal": {**suspension.journal_fields(), "resumable": True, "continues": True, "fingerprint": ""}
-        }
+        out: Json = {"journal": {**self._wait_fields(suspension), "continues": True, "fingerprint": ""}}
         if suspension.mail:
             out["mail"] = suspension.mail
         if self.execution.is_moved:
@@ -260,7 +253,7 @@ class Invocation:
         execution = self.execution
         turn, suspension = execution.turn, execution.waits.suspension
         state_text = turn.checked_state_text()
-        if not suspension and not execution.has_answered:
+        if not suspension and not execution.has_answered and not self._keeps_wait:
             if execution.failure is None:
                 execution.answer("answer", "")
             else:
@@ -268,8 +261,10 @@ class Invocation:
         out = turn.outputs.fields()
         if suspension:
             out["journal"] = self._suspend(state_text)
-        elif self.turns_seen > 1:  # a refused answer of a person is awaited again
-            out["journal"] = "keep" if self._has_refused and "message" in turn.request else "end"
+        elif self.turns_seen > 1:
+            out["journal"] = "keep" if self._keeps_wait else "end"
+        if self._ending and execution.failure is None and not execution.is_query:
+            out |= self._ending
         # Stored data: a handler that a program of 0.2.0 has suspended stays for a rollback, until another one waits.
         wrapped = split_state(turn.request)[1]
         kept = [] if "journal" in out else wrapped
@@ -281,8 +276,7 @@ class Invocation:
         execution = self.execution
         assert execution.waits.suspension
         self._note_state(state_text)
-        update = execution.waits.suspension.journal_fields()
-        update["resumable"] = True
+        update = self._wait_fields(execution.waits.suspension)
         update["fingerprint"] = self._fingerprints.take(state_text)
         update["keeps_state"] = execution.turn.keeps_state
         if execution.failure is None:
@@ -291,6 +285,13 @@ class Invocation:
             if execution.is_moved and self.turns_seen > 1:
                 execution.journal.add_notes([MOVED])
         return update
+
+    def _wait_fields(self, suspension: Suspension) -> Json:
+        fields = suspension.journal_fields()
+        fields["resumable"] = True
+        if self.execution.waits.has_failed and suspension.awaits_work and self.execution.has_outcomes:
+            fields["shielded"] = True
+        return fields
 
     def _query_result(self) -> Json:
         has_replied, out = self.execution.has_answered, self.result()

@@ -5,7 +5,7 @@ import json
 from types import CellType
 from typing import Any, Callable, NamedTuple
 
-from .errors import CallFailed, Error
+from .errors import CallFailed, Error, Refused, failure_of
 from .journal import Entry
 from .protocol import NO_DEADLINE, Json, as_text, read_bytes
 
@@ -45,9 +45,18 @@ class Member:
         answer = self.answer
         return bool(answer and answer["kind"] == "answer" and answer["type"])
 
-    def has_definite_outcome(self) -> bool:
-        """For a step: it has returned or refused, and was neither stopped nor given up."""
-        return bool(self.answer and self.answer["type"] not in ("failed", "late"))
+    @property
+    def subject(self) -> str:
+        """Names it for the operator. The key of an actor may be personal data."""
+        if self.step:
+            return f'the step "{self.step.name}"'
+        if self.mail:
+            return f"the call of {self.mail['type']} to {self.mail['actor'].partition('/')[0]}"
+        return f"the signal {self.signal}" if self.signal else "a sleep"
+
+    def restart(self) -> None:
+        assert self.step and self.entry
+        self.entry.result, self.has_ended = None, False
 
     def result(self) -> Any:
         if not (self.mail or self.step or self.signal):
@@ -57,9 +66,15 @@ class Member:
         body, type = read_bytes(answer, "text"), answer["type"]
         text: Any = as_text(body)
         if self.step and type in ("failed", "late"):
-            raise CallFailed(f'The step "{self.step.name}" failed: {text}', late=type == "late")
+            sentence = f'The step "{self.step.name}" failed: {text}'
+            raise failure_of(self.subject, sentence, late=type == "late", is_given_up=True)
         if answer["kind"] != "answer" or not type:
-            raise CallFailed(text or ("" if self.step else "The answer was erased."))
+            raise failure_of(self.subject, text or ("" if self.step else "The answer was erased."))
         if self.step and type == "bytes":
             return body
-        return text if type == "text" else json.loads(text)
+        try:
+            return text if type == "text" else json.loads(text)
+        except ValueError:
+            if self.signal:
+                raise Refused(f"What you have sent as {type} cannot be read.") from None
+            raise

@@ -18,11 +18,12 @@ class PendingWaits:
 
     def __init__(self) -> None:
         self.suspension: Suspension | None = None
-        #: The step that the last wait has left unfinished, if an earlier wait has failed too.
-        self.abandoned_step: str | None = None
+        #: What the last wait has raised.
+        self.last_failure: CallFailed | None = None
+        #: A wait has failed or the handler has refused, so later work may be a compensation.
+        self.has_failed = False
         self.is_closing = False
         self._unawaited: dict[object, str] = {}  # with the places at which they were created
-        self._has_failed_wait = False
         self._awaits_while_closing = 0
 
     def add(self, wait: object, place: str) -> None:
@@ -40,13 +41,12 @@ class PendingWaits:
         self.suspension = None
 
     def result_of(self, suspension: Suspension) -> Any:
-        self.abandoned_step = None
+        self.last_failure = None
         try:
             return suspension.result()
         except CallFailed as failure:
-            if self._has_failed_wait:
-                self.abandoned_step = failure.abandoned_step = suspension.unfinished_step()
-            self._has_failed_wait = True
+            failure.follows_failure = self.has_failed and suspension.awaits_work
+            self.last_failure, self.has_failed = failure, True
             raise
 
     def check_all_awaited(self) -> None:

@@ -15,6 +15,10 @@ HOUR_MS = 3_600_000
 NO_DEADLINE = 2**53 - 1
 # The senders of the answers with which steps and signals resume a handler.
 STEP_SENDER, SIGNAL_SENDER = "signet:step/", "signet:signal/"
+CONTRACT_OF_OUTCOMES = 4
+REFUSAL_TYPES = "Refusal", "signet.failure"
+# Messages of these types ask for nothing, so they are skipped if no handler takes them.
+NOTICE_TYPES = *REFUSAL_TYPES, "signet.gone", "signet.erase"
 
 
 def is_callback_timer(name: str) -> bool:

@@ -2,13 +2,12 @@
 from __future__ import annotations
 
 import functools
-import sys
 from typing import Any, Callable, NamedTuple
 
 from .context import Context
 from .errors import LATE, Error, Refused
 from .execution import Declared
-from .protocol import Json, is_callback_timer
+from .protocol import NOTICE_TYPES, Json, is_callback_timer
 
 Handler = Callable[[Context], Any]
 IS_COROUTINE = 0x80  # inspect.CO_COROUTINE, without the cost of that import
@@ -37,11 +36,13 @@ def _raising(why: BaseException, **rule: Any) -> Route:
     return Route(handler, rule)
 
 
-def _report_unhandled(c: Context) -> None:
-    print(f"warning: no handler takes a message of type {c.message['type']!r}, so it was skipped", file=sys.stderr)
+def _refuse_stranger(c: Context) -> None:
+    if c.mail["kind"] == "call":  # no fix of a bug would change that, so the caller is not left waiting
+        c.refuse("This actor is not open to your bot.")
 
 
 SKIP = Route(lambda c: None)
+REFUSE_STRANGER = Route(_refuse_stranger)
 
 
 class Handlers:
@@ -61,7 +62,7 @@ class Handlers:
             raise ValueError(f"declared twice: the query {name}")
         self.queries[name] = Route(handler)
 
-    def find(self, first: Json, is_verbose: bool) -> Route:
+    def find(self, first: Json) -> Route:
         """`first` is the first turn of the invocation."""
         events = self.events
         if "timer" in first:
@@ -72,14 +73,16 @@ class Handlers:
             return events.get("sealed", SKIP)
         if "presence" in first:
             return events.get("online" if first["presence"]["online"] else "offline", SKIP)
-        if route := events.get(first["message"]["type"]) or events.get("message"):
+        type = first["message"]["type"]
+        if route := events.get(type) or events.get("message"):
             return route
-        return Route(_report_unhandled) if is_verbose else SKIP
+        return SKIP if type in NOTICE_TYPES else _raising(Refused(f"This bot takes no message of the type {type}."))
 
     def find_for_dead_letter(self, first: Json) -> Route:
         """It has the retry policy of the handler that has failed."""
-        route = self.events.get(None, SKIP) if self._may_write(first.get("mail", {})) else SKIP
-        return route._replace(rule=self.find(first, False).rule)
+        may_write = self._may_write(first.get("mail", {}))
+        route = self.events.get(None, SKIP) if may_write else REFUSE_STRANGER
+        return route._replace(rule=self.find(first).rule)
 
     def _may_write(self, mail: Json) -> bool:
         return not mail.get("bot") or mail["bot"] in self.open_to
@@ -101,4 +104,6 @@ class Handlers:
             return _raising(Refused(LATE))
         if route := self.events.get(mail["type"]):
             return route
+        if mail["kind"] == "call":
+            return _raising(Refused(f"This actor takes no call of the type {mail['type']} now."))
         return _raising(Error(f"this kind has no handler for {mail['type']}")) if mail["type"] else SKIP

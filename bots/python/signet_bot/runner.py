@@ -36,7 +36,7 @@ class Runner:
             out = attempt if isinstance(attempt, dict) else _run_watched(attempt)
         else:
             run = Run(request)
-            out = run.perform(self._run_turn, request, run.is_verbose)
+            out = run.perform(self._run_turn, request)
             run.note_result(out)
         return {"id": request["id"], **out}
 
@@ -54,7 +54,7 @@ class Runner:
         try:
             if not cached and slot and request["cache"]["from"]:
                 return {"needs_journal": True}
-            invocation = cached or _start(handlers, past, request, False)
+            invocation = cached or _start(handlers, past, request)
             if past:
                 out = Run(request).perform(_replay_to_step, invocation, past, request)
             else:
@@ -95,7 +95,7 @@ class Runner:
         self._release(slot)
         return {"id": request["id"], **out}
 
-    def _run_turn(self, request: Json, is_verbose: bool) -> Json:
+    def _run_turn(self, request: Json) -> Json:
         if not (handlers := self._find_handlers(request)):
             return _missing_kind(request)
         if "query" in request:
@@ -105,7 +105,7 @@ class Runner:
                 return {"error": SUSPENDED_IN_STATE, "rule": {"attempts": 1, "pause": True}}
             if is_answer(request.get("mail", {})):  # nobody waits for it any more
                 return {}
-            return self._play(handlers, _start(handlers, [], request, is_verbose), [], request, None)
+            return self._play(handlers, _start(handlers, [], request), [], request, None)
         slot, cached = self._take_cached(request)
         try:
             if not cached and slot and request["cache"]["from"]:
@@ -113,7 +113,7 @@ class Runner:
             if cached and cached.step_that_assigned:  # only a test environment sends a turn to the copy of a step
                 return {"error": f'the step "{cached.step_that_assigned}" {ASSIGNED_IN_STEP}', "rule": {"attempts": 1}}
             past = read_past_turns(request)
-            invocation = cached or _start(handlers, past, request, is_verbose)
+            invocation = cached or _start(handlers, past, request)
             return self._play(handlers, invocation, [] if "given_up" in request else past, request, slot)
         finally:
             self._release(slot)
@@ -189,11 +189,11 @@ def _missing_kind(request: Json) -> Json:
     return {"error": f'this version of the bot has no actor_kind("{request["actor"].partition("/")[0]}")'}
 
 
-def _start(handlers: Handlers, past: list[Json], request: Json, is_verbose: bool) -> Invocation:
+def _start(handlers: Handlers, past: list[Json], request: Json) -> Invocation:
     first = past[0] if past else request
     execution = Execution(handlers.declared, first, request)
     if execution.failure is None:
-        return Invocation(execution, handlers.find(first, is_verbose))
+        return Invocation(execution, handlers.find(first))
     # The dead-letter handler gets the cause of the invocation, and the other inputs of the turn that has failed.
     for turn in *past, request:
         if "message" in turn:
@@ -254,7 +254,7 @@ def _check_journal(handlers: Handlers, request: Json) -> Json:
     from .step_inputs import StepInputs  # most processes do not need to pay for its imports
 
     past, inputs = read_past_turns(request), StepInputs()
-    invocation = _start(handlers, past, request, False)
+    invocation = _start(handlers, past, request)
     invocation.execution.observe_step = inputs.add
     try:
         Run(request).perform(invocation.replay, past)

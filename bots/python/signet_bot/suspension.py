@@ -8,7 +8,7 @@ from typing import Any
 
 from . import limits
 from .cause import Cause
-from .errors import CANCELLED, LATE, CallFailed, Error
+from .errors import CANCELLED, LATE, CallFailed, Error, failure_of
 from .journal import Journal
 from .limits import WAITS_MAX
 from .members import Member
@@ -53,6 +53,8 @@ class Suspension:
         self._signals: dict[str, list[Member]] = {}
         self._senders: list[str] = []
         self.step_count = 0
+        #: The signal that is the whole result of the wait, once that has ended.
+        self.lone_signal: Json | None = None
 
     @property
     def is_lone_call(self) -> bool:
@@ -62,6 +64,12 @@ class Suspension:
     def needs_recorded_settings(self) -> bool:
         """The fingerprint does not show which member an outcome belongs to, if a setting has changed the members."""
         return bool(self._is_large or self.step_count or self._signals)
+
+    @property
+    def awaits_work(self) -> bool:
+        """It ends only with steps or calls, so it may belong to a compensation."""
+        has_work = bool(self.step_count or self._calls)
+        return has_work and not self._signals
 
     @property
     def awaits(self) -> str:
@@ -92,7 +100,7 @@ class Suspension:
                 self._add_call(each, request["number"], place)
             elif step := each.step:
                 each.entry = journal.open_step(index, step.name, _count(counts, "step", step.name))
-                self._unstarted_steps.append({"index": index, "name": step.name, **step.policy})
+                self._queue_step(index)
             elif each.signal:
                 self._signals.setdefault(each.signal, []).append(each)
         self.step_count = len(self._unstarted_steps)
@@ -102,6 +110,11 @@ class Suspension:
             self._unsent = list(reversed(self._calls.values()))
             if not self._is_large:  # otherwise its first calls may not fit this turn
                 self._send_calls()
+
+    def _queue_step(self, index: int) -> None:
+        step = self.members[index].step
+        assert step
+        self._unstarted_steps.append({"index": index, "name": step.name, **step.policy})
 
     def _add_call(self, call: Member, turn_number: int, place: int) -> None:
         limits.CALLS_TO_ONE_ACTOR.check(place + 1)
@@ -131,10 +144,13 @@ class Suspension:
         mail = request.get("mail")
         if mail and mail.get("cancelled"):
             self._interruption = CallFailed(CANCELLED, cancelled=True)
+            self._interruption.subject = self._unfinished_subject()
         elif mail and (mail["kind"] == "answer" or not self._interruption):
             self._take_answer(mail, journal)
         elif not self._interruption:
             self._take_deadline(request["timer"]["due_ms"])
+        if request.get("again") and not self._interruption and self.kind != "first":
+            self._restart_failed_steps()
         if not self._interruption and not self._is_complete():
             self._start_steps()
             self._send_calls()
@@ -144,7 +160,9 @@ class Suspension:
             return False
         for each in self.members:
             if not each.has_ended:
-                each.failure = self._interruption or CallFailed(LATE, late=True)
+                each.failure = self._interruption or failure_of(each.subject, LATE, late=True)
+        if mail and mail["actor"] == SIGNAL_SENDER and (self.kind != "all" or len(self.members) == 1):
+            self.lone_signal = mail
         return True
 
     def result(self) -> Any:
@@ -157,8 +175,20 @@ class Suspension:
         index = next(index for index, each in enumerate(self.members) if each.has_ended)
         return index, self.members[index].result()
 
-    def unfinished_step(self) -> str | None:
-        return next((each.step.name for each in self.members if each.step and not each.has_definite_outcome()), None)
+    def _unfinished_subject(self) -> str:
+        unfinished = [each for each in self.members if not each.has_ended]
+        return next((each for each in unfinished if each.step or each.mail), (unfinished or self.members)[0]).subject
+
+    def _restart_failed_steps(self) -> None:
+        """An operator has decided so, perhaps long after the timeouts of the wait."""
+        for index, each in enumerate(self.members):
+            if each.step and each.has_ended and not each.succeeded():
+                each.restart()
+                self._unfinished += 1
+                self._queue_step(index)
+                self._timeouts_ms.clear()
+        unfinished = (each for each in self.members if not each.has_ended)
+        self._by_deadline = sorted(unfinished, key=_due_ms, reverse=True)
 
     def _start_steps(self) -> None:
         self._new_steps = self._unstarted_steps[: WAITS_MAX - self._running_steps]
@@ -199,10 +229,10 @@ class Suspension:
         # A duration may have come from a setting that has changed since. The deadline still has to end something.
         due_ms = max(due_ms, self._deadline_ms())
         while self._by_deadline and (member := self._by_deadline[-1]).due_ms <= due_ms:
-            member.failure = CallFailed(LATE, late=True)
+            member.failure = failure_of(member.subject, LATE, late=True)
             self._end(member)
         if not self._is_complete() and any(each <= due_ms for each in self._timeouts_ms):
-            self._interruption = CallFailed(LATE, late=True)
+            self._interruption = failure_of(self._unfinished_subject(), LATE, late=True)
 
     def _end(self, member: Member) -> None:
         if not member.has_ended:
@@ -244,6 +274,7 @@ class OpenQuestion(Suspension):
             self._interruption = CallFailed(CANCELLED, cancelled=True)
         else:
             self._interruption = CallFailed(LATE, late=True)
+            self._interruption.subject = "a question"
         return True
 
     def result(self) -> Any:

@@ -6,7 +6,7 @@ import random
 from typing import Any, Callable, NoReturn
 
 from . import limits
-from .errors import Lacking, place_of_caller
+from .errors import Lacking, Refused, place_of_caller
 from .outputs import Outputs
 from .protocol import Json, text_size
 from .row_socket import row_socket
@@ -45,11 +45,13 @@ class Turn:
         self.lacking: Json | None = None
         #: The turn fails with it and gets no further attempt, whatever the handler catches.
         self.final_error: str | None = None
+        #: What c.refuse has raised.
+        self.refusal: Refused | None = None
         self.failed_effect: tuple[str, BaseException] | None = None
 
-    def undo(self) -> None:
+    def undo(self, keeps_wait: bool) -> None:
         self.state = _load(self._initial_state)
-        self.outputs = Outputs(self.outputs.cancellations)
+        self.outputs = Outputs([] if keeps_wait else self.outputs.cancellations)
 
     def finish(self) -> None:
         self.is_live = False

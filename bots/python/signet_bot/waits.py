@@ -4,6 +4,7 @@ from __future__ import annotations
 import itertools
 from typing import Any, Generator, Iterable, Iterator
 
+from . import signals
 from .errors import Error, FinalError, place_of_caller
 from .execution import Execution
 from .limits import KEY_BYTES, MEMBERS_MAX, WAITS_MAX
@@ -13,8 +14,13 @@ from .outputs import check_mail
 from .protocol import Json, content_size
 from .suspension import OpenQuestion, Suspension
 from .tables import Table, keys_of
+from .values import compact_json
 
 CONTEXT_IN_STEP = "a step cannot change the context, read tables or wait; return a result, or refuse with CallFailed"
+ANSWERED_SIGNAL = (
+    "this signal has had its answer, which is empty unless the handler replies before its next wait; "
+    "to write to the person later, use c.send(signal.user, …)"
+)
 PAGE_TELLS_MAX, PAGE_BYTES_MAX = 200, 192 * 1024
 
 
@@ -70,6 +76,39 @@ class Call(Single):
     def result(self) -> Any:
         """What awaiting it alone would give or raise."""
         return self._member.result()
+
+
+class Signal(Call):
+    """Once it has arrived, it tells who has sent it, and can answer them."""
+
+    _is_answered = False
+
+    def _received(self) -> Json:
+        if not self._member.received:
+            raise Error("a signal has no sender before it has arrived")
+        return self._member.received
+
+    @property
+    def user(self) -> str | None:
+        """The person or client on whose behalf it was sent."""
+        return self._received().get("about")
+
+    @property
+    def sender(self) -> str | None:
+        """The actor that has sent it, as KIND/KEY or BOT/KIND/KEY. A conversation or a client is user/PERMALINK."""
+        return signals.sender_of(self._received())
+
+    def reply(self, text: str | bytes, type: str = "text") -> None:
+        """Answers a call or a request, which is possible until the next wait. After a tell, it writes to the person."""
+        signal = self._received()
+        if signals.is_call(signal) and (self._is_answered or signal is not self._execution.turn.request.get("mail")):
+            raise Error(ANSWERED_SIGNAL)
+        self._is_answered = True
+        if not signals.answer_signal(self._execution, signal, "answer", text, type) and signal.get("personal", True):
+            raise Error("no person is behind this signal")
+
+    def reply_object(self, type: str, value: Any) -> None:
+        self.reply(compact_json(value), type)
 
 
 class ActorCall(Call):

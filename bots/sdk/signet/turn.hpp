@@ -52,6 +52,8 @@ inline constexpr std::size_t resumable_journal_bytes_max = 16 * 1024 * 1024;  //
 inline constexpr std::uint32_t contract_of_actors = 2;
 /// From this one on a node keeps journals, and pins invocations to their release.
 inline constexpr std::uint32_t contract_of_journals = 3;
+/// From this one on a node understands invocation_ending, shielded waits and refused signals.
+inline constexpr std::uint32_t contract_of_outcomes = 4;
 /// The name under which the deadline of a call reaches a program. Its payload names who was called: BOT/KIND/KEY, with an empty BOT for the
 /// same one. A program without a journal sets this timer itself, together with the call. Without a call it is a timer like any other.
 inline constexpr std::string_view call_timer = "signet:call";
@@ -117,6 +119,12 @@ struct message_sealed {
 };
 using text_map = std::map<std::string, std::string, std::less<>>;
 enum class mail_kind : std::uint8_t { tell, call, answer, refusal };
+/// Who has sent the tell or call that a handler receives as a signal.
+struct signal_source {
+  std::string bot{}, actor{};  ///< as in actor_mail. Without an actor, the mail is no signal
+  std::uint64_t call = 0;      ///< 0: it is a tell
+  bool operator==(const signal_source&) const = default;
+};
 /// From one actor to another. `bot` and `actor` name the other one.
 struct actor_mail {
   mail_kind kind = mail_kind::tell;
@@ -133,6 +141,7 @@ struct actor_mail {
   bool cancels = false;    ///< of a refusal: it cancels work of the receiver. `call` names one call; 0: all
   signet::link reply_to{}; ///< the message of `about` that has caused the work
   text_map headers{};      ///< of a request that has come through a hook; names in lower case
+  signal_source from{};
   bool answers() const { return kind >= mail_kind::answer; }
   bool operator==(const actor_mail&) const = default;
 };
@@ -230,7 +239,18 @@ struct journal_update {
   std::vector<step_wanted> steps{};    ///< suspend: members of the group that start now
   std::vector<std::string> signals{};  ///< suspend: the types of mail that resume it
   std::vector<std::string> senders{};  ///< suspend: the other bots whose mail may be a signal
+  bool shielded = false;               ///< suspend: it may belong to a compensation, so a cancellation waits for a later one
   bool operator==(const journal_update&) const = default;
+};
+/// The handler has ended by a refusal or a failed wait, or has refused a signal. All of its result counts.
+struct invocation_ending {
+  enum class kind : std::uint8_t { refused, cancelled, failed };
+  kind what = kind::refused;
+  /// For the operator, if a failed wait has left the handler. No message content belongs here.
+  std::string uncaught{};
+  bool is_heard = false;       ///< the result tells somebody who can act on it. Otherwise it leaves a dead letter
+  bool is_repeatable = false;  ///< the turn has done nothing but pass the failure on, so it can be tried again
+  bool operator==(const invocation_ending&) const = default;
 };
 /// Lets a program keep a suspended handler in memory, so that it need not replay its journal each time.
 struct handler_cache_order {
@@ -270,6 +290,8 @@ struct turn_request {
   std::string key_id{};
   /// The result is discarded, and is to have `operations`. With `step`, only the journal is replayed.
   bool check = false;
+  /// An operator retries a turn whose ending was repeatable. The failed steps of its wait start again.
+  bool again = false;
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.
@@ -337,6 +359,7 @@ struct turn_result {
   /// Of a step: the program now runs turn_request::then, at that turn's time plus this. Its result follows.
   std::optional<std::uint64_t> continued_ms{};
   std::optional<std::vector<checked_operation>> operations{};  ///< see turn_request::check
+  std::optional<invocation_ending> ending{};
   bool operator==(const turn_result&) const = default;
 };
 /// Which of the limits above a result breaks, as a sentence for the author of the program. Nothing: none.

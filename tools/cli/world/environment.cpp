@@ -2,6 +2,7 @@
 
 #include "actor_json.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/letter_orders.hpp"
 #include "actors/admin/shared_step_names.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/requests/client_access.hpp"
@@ -355,16 +356,20 @@ json environment::retry(const json& arguments) {
   const auto [bot, letter] = letter_of(arguments);
   if (find_retry_error(node_.log.committed(), bot.id(), letter))
     return {};
-  if (const auto checked = is_forced(arguments) ? status{} : node_.check_of_newest(bot).check_retry(letter); !checked)
-    throw failure{"the dead letter cannot be retried: " + checked.error().context + "; " +
-                  advice_for(checked.error().context)};
-  node_.must_append(bot_ordered_entry({bot.id(), order_kind::retry, letter.number, {}}), "the retry");
+  const auto orders = plan_retry(node_.check_of_newest(bot), letter, {.is_forced = is_forced(arguments)});
+  if (!orders && orders.error().code == ec::not_authorized)
+    throw failure{"the dead letter cannot be retried: its caller has moved on; drop it, or retry it with force"};
+  if (!orders)
+    throw failure{"the dead letter cannot be retried: " + orders.error().context + "; " +
+                  advice_for(orders.error().context)};
+  for (const auto& each : *orders)
+    node_.must_append(bot_ordered_entry(each), "the retry");
   return {};
 }
 
 json environment::drop(const json& arguments) {
   const auto [bot, letter] = letter_of(arguments);
-  node_.must_append(bot_ordered_entry({bot.id(), order_kind::drop, letter.number, {}}), "the drop");
+  node_.must_append(bot_ordered_entry(plan_drop(node_.log.txn(), bot.id(), letter.number)), "the drop");
   return {};
 }
 
