@@ -55,7 +55,7 @@ std::set<permalink> find_movable(const storage::read_txn& txn, const permalink& 
 
 void show_invocation(const storage::read_txn& txn, const permalink& bot, const permalink& user,
                      admin::bots::conversation_state& conversation) {
-  const auto [suspended, begun] = storage::read_open_work(txn, bot, user);
+  const auto [suspended, begun, parked] = storage::read_open_work(txn, bot, user);
   if (!suspended && !begun)
     return;
   auto& out = conversation.invocation.emplace();

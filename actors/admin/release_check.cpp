@@ -266,6 +266,9 @@ status check_open_work(const release_check& with, const permalink& user, const s
     if (auto checked = invocation_check{with, user, std::move(begun)}.check(); !checked)
       return checked;
   }
+  if (work.parked && work.parked->pinned)
+    if (auto checked = invocation_check{with, user, {work.parked}}.check(); !checked)
+      return checked;
   if (!work.suspended || !work.suspended->pinned || work.suspended == resumed)
     return {};
   return invocation_check{with, user, {work.suspended}}.check();

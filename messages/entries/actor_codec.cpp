@@ -172,6 +172,7 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
   out.setShields(turn.marks.shields);
   out.setDefersCancellation(turn.marks.defers_cancellation);
   out.setKeepsCaller(turn.marks.keeps_caller);
+  out.setParksDialogue(turn.marks.parks_dialogue);
   // Stored data: every other turn has its empty lists too, and a redacted record must be encoded as it was.
   const bool is_continued = turn.continues_step();
   const auto list_of = [&](auto init, std::size_t size) {
@@ -242,7 +243,8 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
                 .manner = read.up_to(retry_manner::cancels, in.getManner()),
                 .shields = in.getShields(),
                 .defers_cancellation = in.getDefersCancellation(),
-                .keeps_caller = in.getKeepsCaller()};
+                .keeps_caller = in.getKeepsCaller(),
+                .parks_dialogue = in.getParksDialogue()};
   if (!take_journal_change(read.up_to(stored_journal_change::ends, in.getJournal()), turn) || !read.good)
     return false;
   if (!turn.is_final())

@@ -42,6 +42,8 @@ struct turn_marks {
   bool shields = false;             ///< the wait may belong to a compensation, so a cancellation does not end it
   bool defers_cancellation = false; ///< no handler has run: the cause is a cancellation of such a wait
   bool keeps_caller = false;        ///< it retries a dead letter whose caller is still waiting
+  bool parks_dialogue =
+      false; ///< its wait blocks the conversation, and the dialogue that was waiting goes on afterwards
   bool operator==(const turn_marks&) const = default;
 };
 

@@ -202,6 +202,7 @@ struct TurnOfActor {
   shields @13 :Bool;
   defersCancellation @14 :Bool;
   keepsCaller @15 :Bool;
+  parksDialogue @16 :Bool;
 
   struct Audience {
     message @0 :UInt32;      # Of this turn's share, from 0. Its recipient has all bits set.

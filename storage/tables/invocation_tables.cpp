@@ -13,7 +13,8 @@ SIGNET_KEY(invocation_order_key, row.state <= invocation_state::unknown)
 constexpr std::uint8_t short_status_mark = 0xff;
 /// In the order of their bits.
 constexpr std::array later_invocation_flags{&invocation_row::is_shielded, &invocation_row::has_deferred_cancellation,
-                                            &invocation_row::is_cancelled_by_erasure};
+                                            &invocation_row::is_cancelled_by_erasure,
+                                            &invocation_row::has_parked_dialogue, &invocation_row::was_parked};
 
 void invocation_row::encode(bytes& out) const {
   append_u64(out, id);

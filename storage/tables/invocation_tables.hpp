@@ -9,6 +9,9 @@
 
 namespace signet::storage {
 
+/// In place of a letter, for a dialogue that waits behind the suspended invocation.
+inline constexpr std::uint64_t place_of_parked_dialogue = UINT64_MAX;
+
 struct invocation_key {
   permalink bot, user;
   std::uint64_t letter = 0; ///< 0: the invocation is suspended; otherwise it has ended in this dead letter
@@ -27,6 +30,8 @@ struct invocation_row {
   bool is_shielded = false;               ///< see turn_marks::shields
   bool has_deferred_cancellation = false; ///< which ends its next wait that is not shielded
   bool is_cancelled_by_erasure = false;   ///< a pending erasure has cancelled it, and does not do so again
+  bool has_parked_dialogue = false;       ///< see open_work::parked
+  bool was_parked = false;                ///< since its last turn
   bool operator==(const invocation_row&) const = default;
   void encode(bytes& out) const;
   static std::optional<invocation_row> decode(bytes_view raw);

@@ -71,7 +71,9 @@ void follow_status(invocation_status& row, const open_work& after, const bot_tur
       row.turn = phase_after(turn, state);
     return;
   }
-  if (after.suspended)
+  if (after.suspended && after.suspended->was_parked && row.wait.id != after.suspended->id)
+    row.wait = {invocation_state::waiting, turn.now, after.suspended->id, turn.now};
+  else if (after.suspended)
     follow_wait(row.wait, turn);
   else
     row.wait = {};
@@ -97,7 +99,7 @@ void list_earlier_invocations(write_txn& txn, wall_ms now) {
   std::vector<std::pair<invocation_key, invocation_status>> found;
   const auto rows = txn.rows_so_far();
   scan<table::conversations>(txn, {}, [&](const bot_user_key& key, const conversation_row& row) {
-    const auto [suspended, begun] = read_open_work(txn, key.bot, key.user);
+    const auto [suspended, begun, parked] = read_open_work(txn, key.bot, key.user);
     invocation_status status;
     if (suspended)
       status.wait = {unknown, now, suspended->id, now};

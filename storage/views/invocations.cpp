@@ -32,11 +32,45 @@ invocation_row suspend(invocation_row row, const bot_turn& turn) {
   row.calls = turn.marks.keeps_wait || changes_timer(turn, timers::wait_deadline{}, true);
   row.pinned = row.pinned || row.calls || turn.marks.begun;
   row.retried = row.retried || (turn.cause.letter != 0 && !turn.marks.keeps_caller);
+  row.was_parked = false;
   row.is_shielded = turn.marks.shields;
   row.has_deferred_cancellation =
       row.has_deferred_cancellation && row.is_shielded; // or else this turn has set its timer
   return row;
 }
+
+/// Returns what the dead letter keeps, if the turn is set aside.
+invocation_row follow_final_turn(std::optional<invocation_row>& suspended, const bot_turn& turn,
+                                 const std::optional<invocation_row>& retried) {
+  if (suspended && turn.marks.defers_cancellation)
+    suspended->has_deferred_cancellation = true;
+  const invocation_row fresh{turn.number, turn.release};
+  const auto answered =
+      suspended && ends_call(*suspended, turn) ? std::exchange(suspended, std::nullopt) : std::nullopt;
+  const bool has_own_journal = retried && retried->steps > 0;
+  if (turn.what == bot_turn::outcome::set_aside) {
+    auto kept = retried ? *retried : answered.value_or(fresh);
+    kept.moved = kept.moved || turn.marks.moved || kept.release != turn.release;
+    return kept;
+  }
+  if (turn.marks.journal == journal_change::suspends)
+    suspended = suspend(!turn.marks.resumes ? fresh
+                        : has_own_journal   ? *retried
+                        : answered          ? *answered
+                                            : suspended.value_or(fresh),
+                        turn);
+  else if (turn.marks.journal == journal_change::ends && !has_own_journal)
+    suspended.reset();
+  else if (makes_call(turn) && changes_timer(turn, timers::program_deadline{}, true))
+    suspended = invocation_row{.id = turn.number,
+                               .release = turn.release,
+                               .pinned = true,
+                               .calls = true,
+                               .retried = turn.cause.letter != 0 || (answered && answered->retried)};
+  return {};
+}
+
+bool is_waiting(const invocation_key& key) { return key.letter == 0 || key.letter == place_of_parked_dialogue; }
 
 void erase_rows_under(write_txn& txn, const actor_row_key& first) {
   const auto prefix = encode_key(first);
@@ -90,6 +124,8 @@ open_work read_open_work(const read_txn& txn, const permalink& bot, const permal
   open_work out;
   if (txn.count(table::invocations::ref) > 0)
     out.suspended = get<table::invocations>(txn, {bot, user});
+  if (out.suspended && out.suspended->has_parked_dialogue)
+    out.parked = get<table::invocations>(txn, {bot, user, place_of_parked_dialogue});
   if (txn.count(table::begun_turns::ref) > 0)
     out.begun = get<table::begun_turns>(txn, {bot, user});
   return out;
@@ -125,33 +161,18 @@ invocation_row follow_turn(open_work& work, const bot_turn& turn, const std::opt
     return {};
   }
   work.begun.reset();
-  auto& suspended = work.suspended;
-  if (suspended && turn.marks.defers_cancellation)
-    suspended->has_deferred_cancellation = true;
-  const invocation_row fresh{turn.number, turn.release};
-  const auto answered =
-      suspended && ends_call(*suspended, turn) ? std::exchange(suspended, std::nullopt) : std::nullopt;
-  const bool has_own_journal = retried && retried->steps > 0;
-  if (turn.what == bot_turn::outcome::set_aside) {
-    auto kept = retried ? *retried : answered.value_or(fresh);
-    kept.moved = kept.moved || turn.marks.moved || kept.release != turn.release;
-    return kept;
+  if (turn.marks.parks_dialogue && work.suspended) {
+    work.parked = work.suspended;
+    work.parked->was_parked = true;
   }
-  if (turn.marks.journal == journal_change::suspends)
-    suspended = suspend(!turn.marks.resumes ? fresh
-                        : has_own_journal   ? *retried
-                        : answered          ? *answered
-                                            : suspended.value_or(fresh),
-                        turn);
-  else if (turn.marks.journal == journal_change::ends && !has_own_journal)
-    suspended.reset();
-  else if (makes_call(turn) && changes_timer(turn, timers::program_deadline{}, true))
-    suspended = invocation_row{.id = turn.number,
-                               .release = turn.release,
-                               .pinned = true,
-                               .calls = true,
-                               .retried = turn.cause.letter != 0 || (answered && answered->retried)};
-  return {};
+  const auto kept = follow_final_turn(work.suspended, turn, retried);
+  if (!work.suspended)
+    work.suspended = std::exchange(work.parked, std::nullopt);
+  else if (!work.suspended->calls) // a new question replaces it
+    work.parked.reset();
+  if (work.suspended)
+    work.suspended->has_parked_dialogue = work.parked.has_value();
+  return kept;
 }
 
 void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn, std::uint64_t letter) {
@@ -161,6 +182,7 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
   auto kept = follow_turn(after, turn, retried);
   write_change<table::begun_turns>(txn, {bot, turn.user}, before.begun, after.begun);
   write_change<table::invocations>(txn, {bot, turn.user}, before.suspended, after.suspended);
+  write_change<table::invocations>(txn, {bot, turn.user, place_of_parked_dialogue}, before.parked, after.parked);
   if (turn.is_final()) {
     const bool may_have_checkpoints =
         before.begun || retried || std::ranges::any_of(turn.rows, is_checkpoint_key, &bot_row_change::key);
@@ -174,10 +196,12 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
     put<table::invocations>(txn, {bot, turn.user, letter}, kept);
   }
   const auto is_kept = [&](const invocation_row& row) {
-    return row.id == kept.id || (after.suspended && after.suspended->id == row.id);
+    return row.id == kept.id || (after.suspended && after.suspended->id == row.id) ||
+           (after.parked && after.parked->id == row.id);
   };
-  if (before.suspended && !is_kept(*before.suspended))
-    erase_journal(txn, {bot, turn.user}, *before.suspended);
+  for (const auto& earlier : {before.suspended, before.parked})
+    if (earlier && !is_kept(*earlier))
+      erase_journal(txn, {bot, turn.user}, *earlier);
   if (retried && turn.what == bot_turn::outcome::done && is_kept(*retried))
     erase<table::invocations>(
         txn, {bot, turn.user, turn.cause.letter}); // the journal now belongs to the suspended invocation
@@ -227,7 +251,7 @@ void pin_waiting_calls(write_txn& txn) {
 std::map<log_index, std::vector<permalink>> read_pins(const read_txn& txn, const permalink& bot) {
   std::map<log_index, std::vector<permalink>> out;
   for (const auto& [key, row] : rows_of<table::invocations>(txn, bot))
-    if (key.letter == 0 && row.pinned)
+    if (is_waiting(key) && row.pinned)
       out[row.release].push_back(key.user);
   for (const auto& [key, row] : rows_of<table::begun_turns>(txn, bot))
     out[row.release].push_back(key.user);
@@ -251,7 +275,7 @@ ec move_invocations(write_txn& txn, const bot_order_given& order) {
     return is_chosen;
   };
   for (auto& [key, row] : rows_of<table::invocations>(txn, order.bot, order.user))
-    if (key.letter == 0 && row.pinned && move(row))
+    if (is_waiting(key) && row.pinned && move(row))
       put<table::invocations>(txn, key, row);
   for (auto& [key, row] : rows_of<table::begun_turns>(txn, order.bot, order.user))
     if (move(row))

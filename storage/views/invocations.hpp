@@ -14,6 +14,8 @@ namespace signet::storage {
 struct open_work {
   std::optional<invocation_row> suspended{};
   std::optional<begun_row> begun{};
+  /// From feature level 5 on: a dialogue that waits for its person again once `suspended` has ended.
+  std::optional<invocation_row> parked{};
 };
 open_work read_open_work(const read_txn& txn, const permalink& bot, const permalink& user);
 /// Nothing if `letter` is 0.

@@ -177,7 +177,12 @@ public:
     const bool is_asking = waiting && !waiting->calls;
     const bool ends = ends_wait || (update == end && is_asking);
     const bool has_own_journal = inputs_.retried && inputs_.retried->steps > 0;
-    if (is_asking && (update == suspend || (ends && !has_own_journal)))
+    const bool is_other_invocation = !turn_.marks.resumes || has_own_journal;
+    const bool asks = asks_person(result_);
+    turn_.marks.parks_dialogue = is_asking && is_other_invocation && update == suspend && !asks && has_outcomes();
+    const bool ends_question =
+        is_asking && !turn_.marks.parks_dialogue && (update == suspend || (ends && !has_own_journal));
+    if (ends_question || (asks && where_.party.work.parked))
       turn_.timers.push_back({timers::question_timeout{}, {}, {}});
     if (update == suspend)
       return add_step();
@@ -490,6 +495,11 @@ std::uint64_t number_in(bytes_view payload) {
 
 bots::table_row seen_row(bot_row_change row) {
   return {std::move(row.key), row.about, {row.value.json, std::move(row.value.data)}};
+}
+
+bool asks_person(const bots::turn_result& result) {
+  return result.journal && result.journal->what == bots::journal_update::kind::suspend && !result.journal->blocks &&
+         std::ranges::count(result.mail, bots::mail_kind::call, &bots::actor_mail::kind) == 0;
 }
 
 bool has_acted_outside(const bot_turn& turn) {

@@ -25,6 +25,8 @@ bots::table_row seen_row(bot_row_change row);
 inline constexpr std::string_view files_outage = "files", queries_outage = "queries";
 /// Whether an effect or a request of this turn has been answered.
 bool has_acted_outside(const bot_turn& turn);
+/// Whether the handler waits for the answer to a question, which does not block its conversation.
+bool asks_person(const bots::turn_result& result);
 /// Adds a refusal that no handler has made. `is_failure`: a client is to see it as a failure of the bot.
 void refuse_caller(scheduler_context& context, const bots::actor_mail& call, std::string_view sentence, bot_turn& turn,
                    bool is_failure = false);

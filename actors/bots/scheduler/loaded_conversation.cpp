@@ -101,10 +101,12 @@ void loaded_conversation::follow_calls(const scheduler_context& context, const b
 void loaded_conversation::follow_orders(const bot_party& in_store) {
   const auto& stored = in_store.work;
   auto& work = party.work;
-  if (work.suspended && stored.suspended && stored.suspended->id == work.suspended->id && stored.suspended->moved) {
-    work.suspended->release = stored.suspended->release;
-    work.suspended->moved = true;
-  }
+  for (auto* ours : {&work.suspended, &work.parked})
+    for (const auto& theirs : {stored.suspended, stored.parked})
+      if (*ours && theirs && theirs->id == (*ours)->id && theirs->moved) {
+        (*ours)->release = theirs->release;
+        (*ours)->moved = true;
+      }
   if (work.begun && stored.begun && stored.begun->turn == work.begun->turn)
     work.begun = stored.begun;
   auto& status = party.status;

@@ -18,6 +18,8 @@ constexpr std::string_view unheard_signal_error = "the waiting handler refused a
 constexpr std::string_view refused_callback_error =
     "the waiting handler refused the value of a callback, whose sender was told that it was delivered; the URL is "
     "valid again";
+constexpr std::string_view replaced_dialogue_error = "a new question has replaced a dialogue that had run calls, steps "
+                                                     "or effects, so the rest of that handler did not run";
 constexpr std::string_view advice_for_report = "; check what it has done, then drop this letter";
 
 bool has_outcomes(scheduler_context& context) { return context.reads.level() >= storage::level_of_outcomes; }
@@ -89,6 +91,18 @@ void settle_refused_signal(scheduler_context& context, const loaded_conversation
   report_letter(context, where, turn);
 }
 
+/// A dialogue that has only asked has nothing to finish or undo.
+void settle_replaced_dialogue(scheduler_context& context, const loaded_conversation& where, const turn_inputs& inputs,
+                              bot_turn& turn) {
+  const auto& work = where.party.work;
+  const auto& dialogue = work.suspended && !work.suspended->calls ? work.suspended : work.parked;
+  if (!dialogue || !dialogue->pinned || (turn.marks.resumes && inputs.invocation->id == dialogue->id))
+    return;
+  add_letter(context, letter_kind::report, turn.user, turn);
+  turn.error = std::string{replaced_dialogue_error}.append(advice_for_report);
+  report_letter(context, where, turn);
+}
+
 /// An operator has decided, or the handler's own number of attempts asks for a quick answer to a client.
 bool is_failure_an_answer(const bots::actor_mail& caller, const bots::failure_rule& rule, const bot_turn& turn) {
   return (turn.span && turn.span->is_killed) || turn.error.starts_with(bots::aborted_error) ||
@@ -114,9 +128,13 @@ void add_letter(scheduler_context& context, letter_kind kind, const permalink& p
 
 void settle_ending(scheduler_context& context, const loaded_conversation& where, const turn_in_progress& of,
                    const bots::turn_result& result, bot_turn& turn) {
-  if (!has_outcomes(context) || turn.marks.journal == journal_change::suspends || storage::makes_call(turn))
+  if (!has_outcomes(context))
     return;
   const auto& inputs = *of.inputs;
+  if (asks_person(result))
+    return settle_replaced_dialogue(context, where, inputs, turn);
+  if (turn.marks.journal == journal_change::suspends || storage::makes_call(turn))
+    return;
   if (turn.marks.resumes && result.journal->what == bots::journal_update::kind::keep) {
     if (is_tell_or_call(turn.cause))
       settle_refused_signal(context, where, inputs, result, turn);

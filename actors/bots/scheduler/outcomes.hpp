@@ -6,7 +6,7 @@
 
 namespace signet {
 
-/// For the last turn of a handler, and for one that refuses a signal. It records how the invocation has ended, and adds
+/// For a turn that has not failed. It records how the invocation has ended, and adds
 /// a dead letter if nobody can act on a failure. Call it once `turn` holds all of the result.
 void settle_ending(scheduler_context& context, const loaded_conversation& where, const turn_in_progress& of,
                    const bots::turn_result& result, bot_turn& turn);

@@ -69,7 +69,7 @@ struct pin {
 };
 
 std::optional<pin> find_pin(const bot_party& party, const bot_turn& turn) {
-  const auto& [suspended, begun] = party.work;
+  const auto& [suspended, begun, parked] = party.work;
   if (begun)
     return pin{begun->release, begun->moved};
   // A conversation that calls handles nothing but the end of the call.
