@@ -9,15 +9,14 @@
 namespace signet::bots {
 namespace {
 
-constexpr std::uint64_t usual_step_retry_ms = 43'200'000;
 /// Leaves room in the payload for at least one callee.
 constexpr std::size_t wait_details_bytes_max = timer_payload_bytes_max - 512;
 
 bool has_default_policy(const step_wanted& wanted) { return wanted.retry_ms == 0 && wanted.attempts == 0; }
 
-bool has_attempts_left(const step_progress& step, wall_ms now) {
+bool has_attempts_left(const step_progress& step, wall_ms now, std::uint64_t default_retry_ms) {
   const auto& wanted = step.wanted;
-  const auto retry_ms = has_default_policy(wanted) ? usual_step_retry_ms : wanted.retry_ms;
+  const auto retry_ms = has_default_policy(wanted) ? default_retry_ms : wanted.retry_ms;
   const auto passed_ms = value(std::max(now, step.first_failure)) - value(step.first_failure);
   return (wanted.attempts == 0 || step.failures < wanted.attempts) && (retry_ms == 0 || passed_ms < retry_ms);
 }
@@ -40,7 +39,7 @@ bool is_name_on_one_line(const std::string& name) {
 } // namespace
 
 std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
-                                        wall_ms now) {
+                                        wall_ms now, std::uint64_t default_retry_ms) {
   actor_mail out{.kind = mail_kind::refusal, .actor = std::string{step_sender} + std::to_string(step.wanted.index)};
   if (is_outcome(result)) {
     out.kind = result.mail.front().kind;
@@ -50,7 +49,7 @@ std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& 
   }
   if (step.failures++ == 0)
     step.first_failure = now;
-  if (result.error && result.rule.attempts != 1 && has_attempts_left(step, now))
+  if (result.error && result.rule.attempts != 1 && has_attempts_left(step, now, default_retry_ms))
     return std::nullopt;
   out.type = has_timed_out ? step_late_type : step_failed_type;
   out.body = to_bytes(as_bytes(result.error.value_or("its result has no answer, refusal or error")));

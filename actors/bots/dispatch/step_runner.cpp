@@ -350,7 +350,8 @@ void step_runner::record(const attempt_key& key, attempt& ended, loaded_conversa
     return;
   auto turn = begin_turn(key, ended.due, where);
   auto& progress = ended.stored.progress;
-  const auto outcome = bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now);
+  const auto outcome =
+      bots::count_attempt(progress, *ended.result, ended.has_timed_out, turn.now, context_.rules.step_retry_ms);
   const bool is_parked = outcome && awaits_step(where, ended.step) &&
                          bots::waits_for_operator(progress, *ended.result) &&
                          context_.reads.level() >= storage::level_of_outcomes && !SIGNET_BUG("STEP_GIVEN_UP");
