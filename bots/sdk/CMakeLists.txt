@@ -26,7 +26,7 @@ set_source_files_properties(${schemas} PROPERTIES COMPILE_OPTIONS -w)  # not our
 add_library(signet_bot STATIC program.cpp context.cpp course.cpp dialogue.cpp state.cpp objects.cpp randomness.cpp
   run.cpp calls.cpp journal.cpp attachments.cpp table.cpp shapes.cpp unwitnessed.cpp waits.cpp wait_group.cpp requests.cpp query.cpp
   effects.cpp steps.cpp group_members.cpp tell_many.cpp handler_store.cpp recorded_settings.cpp equal_values.cpp
-  clients.cpp diagnostics.cpp kept_handler.cpp callers.cpp turn_limits.cpp turn_values.cpp ${schemas})
+  clients.cpp diagnostics.cpp kept_handler.cpp callers.cpp turn_limits.cpp turn_values.cpp endings.cpp signals.cpp ${schemas})
 target_include_directories(signet_bot PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/schema/bots/sdk>)
 target_link_libraries(signet_bot PUBLIC signet_bot_turn
   PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json> $<BUILD_INTERFACE:signet_flags>)

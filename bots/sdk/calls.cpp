@@ -101,7 +101,7 @@ bool context::parts::answer(mail_kind kind, const parcel& what) {
     result.mail.push_back(std::move(mail));
   else
     throw_excess("more than " + std::to_string(mail_bytes_max) + " bytes in the reply to a query");
-  course.answered = true;
+  course.answered = has_answered = true;
   return true;
 }
 

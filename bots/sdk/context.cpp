@@ -116,9 +116,9 @@ void context::send_to_many(std::vector<permalink> people, const parcel& what) {
 
 void context::refuse(std::string_view sentence) {
   need_no_step();
-  parts_.refused = true;
+  parts_.refused = parts_.course.has_failed = true;
   parts_.sentence = sentence;
-  throw input_refused{};
+  throw input_refused{parts_.sentence};
 }
 
 void context::seal(const link& message) {

@@ -36,9 +36,6 @@ struct program::parts {
   const handler* find_timer(std::string_view name) const;
 };
 
-/// Thrown by context::refuse(). No std::exception, so that handlers do not catch it by chance.
-struct input_refused {};
-
 /// Thrown when the node must bring something first: rows, or the answer to a request. Also after a final error.
 struct input_lacking {};
 
@@ -64,7 +61,9 @@ struct context::parts {
   std::size_t uuids_made = 0;
   std::string sentence;                 ///< of the refusal, if there is one
   bool refused = false;
-  bool was_cancelled = false;           ///< the refusal is a cancellation that the handler has not caught
+  std::optional<call_failed> uncaught;  ///< the refusal is this failure, which has left the handler
+  const actor_mail* signal = nullptr;   ///< the whole result of the wait that this turn has ended, if it can be refused
+  bool has_answered = false;            ///< who has called, in this turn
   std::exception_ptr outside_failed;    ///< whatever the handler does about it, the run has failed
   std::optional<std::string> final_error;  ///< the same, and the turn gets no further attempt
   std::string final_trace;              ///< of that error, or of the read with which the turn ends
@@ -86,6 +85,10 @@ struct context::parts {
   journal_update suspension;            ///< the deadline and the group fields of the wait in which the turn ends
 
   std::vector<table_row> changed_rows() const;
+  bool has_changed_state() const;
+  /// Whether a refusal undoes this turn. It then has nothing to compensate, so it counts whatever the handler does next.
+  bool can_roll_back() const;
+  bool refuses_signal() const { return refused && !uncaught && signal != nullptr; }
   /// The newest cause that is not the end of a call.
   const turn_cause& cause() const;
   /// Whether that cause is impersonal mail without a person.
@@ -168,6 +171,8 @@ struct course {
 
   /// Whether a step is the answer to a call, a deadline or a cancellation. Only these and messages resume a handler.
   bool ends_call(std::size_t of) const { return of > 0 && !std::holds_alternative<message_arrived>(request(of).cause); }
+  /// Whether the node takes endings, shielded waits and refused signals.
+  bool has_outcomes() const { return now.contract >= contract_of_outcomes; }
   /// Updates `moved_at` for the steps from this one on.
   void find_moves(std::size_t from);
 
@@ -185,7 +190,8 @@ struct course {
   std::size_t caused_at = 0;        ///< the newest step up to `at` that does not end a call
   std::string awaited;              ///< what the handler waits for at last; empty: nothing
   std::vector<wait_state> waits;    ///< all that the handler has created
-  failed_waits failures;
+  std::shared_ptr<const wait_failure> last_failure;  ///< of the last wait; null: it has succeeded
+  bool has_failed = false;          ///< a wait has failed or the handler has refused, so later work may be a compensation
   std::unique_ptr<running_wait> waiting;  ///< at which it has suspended; null: none
   bool is_resumable = false;        ///< see journal_update
   bool records_settings = false;    ///< from its first step, signal or large fan-out on, which also need `is_resumable`
@@ -194,6 +200,7 @@ struct course {
   std::optional<dialogue>* keeps_dialogue_in = nullptr;  ///< null: it is destroyed when it suspends
 
   bool answered = false;            ///< who has called
+  bool has_replied_to_person = false;  ///< in an earlier turn, since the person's last message
   std::optional<std::uint32_t> attempts;  ///< as the handler has said
   std::optional<milliseconds> retry;
 
@@ -213,8 +220,17 @@ std::string awaiting(const actor_mail& call);
 actor_mail mail_to(const context::parts& from, std::string_view kind, const typed_key& key, const parcel& what);
 /// For the receiver of `sent`. `call` 0: of all earlier work.
 actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call);
+/// Whether messages of this type say that an input was not handled.
+bool is_refusal_type(std::string_view type);
 bool is_answer(const turn_cause& cause);
 bool is_cancellation(const turn_cause& cause);
+
+/// Answers a call, or else writes to the person behind a tell. False: there is nobody.
+bool answer_signal(context::parts& turn, const actor_mail& signal, mail_kind kind, const parcel& what);
+/// For a turn that has `refused`: decides what still counts, and tells the sender. Throws error if a node would lose it.
+void end_with_refusal(context::parts& turn, context& c);
+/// Puts the state and the rows into the result. Throws error if the handler has written to those of an earlier turn.
+void keep_changes(context::parts& turn);
 
 /// The handlers for this request. Null: the program lacks that kind, and missing_kind() is the result.
 const program::parts* find_kind(const program& of, const turn_request& request);

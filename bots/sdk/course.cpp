@@ -22,6 +22,9 @@ void begin_next_turn(context::parts& turn) {
   context::parts next{turn.declared, course.request(course.at + 1), course, turn.outside};
   auto state = turn.state ? to_canonical(*turn.state) : bytes{};
   auto rows = turn.changed_rows();
+  const bool has_replied = std::ranges::count(turn.result.messages, turn.person(), &outgoing::to) > 0;
+  // The answer to a question is awaited like a new message.
+  course.has_replied_to_person = turn.is_blocked && (course.has_replied_to_person || has_replied);
   if (!turn.suspension.continues)  // otherwise no code of the handler has run
     course.done.push_back({std::move(turn), std::move(state), std::move(rows)});
   if (auto& ended = course.past[course.at]; course.uses_journal)  // thousands of turns must not each hold a copy

@@ -139,6 +139,18 @@ void group_members::take_deadline(wall_ms due) {
   }
 }
 
+bool group_members::restart_failed_steps() {
+  const auto before = unstarted_steps_.size();
+  for (std::size_t index = 0; index < members_.size(); ++index)
+    if (auto& member = *members_[index]; member.step && member.stands == wait_state::phase::refused) {
+      member.stands = wait_state::phase::waiting;
+      member.answer = nullptr;
+      by_deadline_.emplace(member.ends, index);
+      unstarted_steps_.push_back(index);
+    }
+  return unstarted_steps_.size() > before;
+}
+
 void group_members::settle(std::size_t index, wait_state::phase outcome) {
   members_[index]->stands = outcome;
   by_deadline_.erase({members_[index]->ends, index});

@@ -18,6 +18,7 @@ public:
   bool is_large() const { return members_.size() > turn_waits_max; }
   std::size_t unfinished() const { return by_deadline_.size(); }
   std::size_t count_steps() const { return steps_; }
+  bool awaits_work() const { return (steps_ > 0 || !calls_.empty()) && signals_.empty(); }
   wall_ms next_deadline() const;
   /// What a fingerprint covers of them.
   std::string shape() const;
@@ -34,6 +35,8 @@ public:
 
   void take_answer(const actor_mail& mail, bool is_lone_call);
   void take_deadline(wall_ms due);
+  /// They keep their keys. False: no step has failed.
+  bool restart_failed_steps();
 
 private:
   std::optional<std::size_t> find_answered(const actor_mail& mail);

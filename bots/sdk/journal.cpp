@@ -183,11 +183,12 @@ std::optional<journal_update> journal_update_of(const context::parts& turn) {
     update.resumable = course.is_resumable || course.records_settings;
     update.awaits = course.awaited;
     update.fingerprint = fingerprint_of(turn);
+    update.shielded = course.has_failed && course.has_outcomes() && course.waiting && course.waiting->awaits_work();
     update.keeps_state = turn.saw_state && course.known_state != turn.request.state;
     return update;
   }
-  if (!course.past.empty()) // a refused answer of a person is waited for again
-    return journal_update{turn.refused && !course.ends_call(course.at) ? keep : end};
+  if (!course.past.empty()) // a refused signal or answer of a person is waited for again
+    return journal_update{turn.refuses_signal() || (turn.refused && !course.ends_call(course.at)) ? keep : end};
   return turn.forgot && !turn.refused ? std::optional{journal_update{end}} : std::nullopt;
 }
 

@@ -1,17 +1,10 @@
 // Runs the read-only handler of a query.
 #include "diagnostics.hpp"
-#include "equal_values.hpp"
 
 #include <algorithm>
 
 namespace signet::bots {
 namespace {
-
-bool has_changed_state(const context::parts& turn) {
-  if (turn.forgot || !turn.state)
-    return turn.forgot;
-  return !have_equal_values(open_as(turn.request.state, turn.state_type, turn.declared), *turn.state, turn.state_type);
-}
 
 /// Other functions of the context fail at once in a query.
 void need_no_changes(const context::parts& turn) {
@@ -19,7 +12,7 @@ void need_no_changes(const context::parts& turn) {
     turn.need_writable("tell, call, cancel or wait");
   if (turn.result.http)
     turn.need_writable("use files or objects");
-  if (has_changed_state(turn) || !turn.changed_rows().empty())
+  if (turn.has_changed_state() || !turn.changed_rows().empty())
     turn.need_writable("change state or rows");
 }
 

@@ -4,15 +4,11 @@
 #include "handler_store.hpp"
 #include "invocation_rules.hpp"
 #include "objects.hpp"
-#include "signet/dialogue.capnp.h"
 #include "turn_limits.hpp"
 #include "turn_values.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <cxxabi.h>
-#include <iostream>
-#include <set>
 
 namespace signet::bots {
 
@@ -36,9 +32,17 @@ void call(const program::handler& hook, context& c) {
     hook(c);
 }
 
+/// Such a message asks for nothing, so it is skipped if no handler takes it.
+bool is_notice_type(std::string_view type) {
+  return is_refusal_type(type) || type == "signet.gone" || type == "signet.erase";
+}
+
 void dispatch(const program::parts& program, const message_arrived& message, context& c) {
   const auto own = program.messages.find(message.type);
-  call(own == program.messages.end() ? program.any_message : own->second, c);
+  const auto& hook = own == program.messages.end() ? program.any_message : own->second;
+  if (!hook && !is_notice_type(message.type))
+    c.refuse("This bot takes no message of the type " + message.type + ".");
+  call(hook, c);
 }
 void dispatch(const program::parts& program, const timer_fired& timer, context& c) {
   if (is_callback_expiry(timer.name))
@@ -66,6 +70,8 @@ void run_dead_letter_handler(const context::parts& parts, context& c) {
   const auto* mail = std::get_if<actor_mail>(&parts.cause());
   if (!is_unauthorized(parts.declared, mail) || mail->answers())
     call(parts.declared.last_word, c);
+  else if (mail->kind == mail_kind::call) // no fix of a bug would change that, so the caller is not left waiting
+    c.refuse("This actor is not open to your bot.");
 }
 
 void dispatch(const program::parts& program, const actor_mail& mail, context& c) {
@@ -80,15 +86,10 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
     c.refuse("The call was erased.");
   if (const auto own = program.messages.find(mail.type); own != program.messages.end())
     call(own->second, c);
+  else if (is_call)
+    c.refuse("This actor takes no call of the type " + mail.type + " now.");
   else if (!mail.type.empty())
     throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
-}
-
-void report_unhandled(const context::parts& parts) {
-  const auto* message = std::get_if<message_arrived>(&parts.request.cause);
-  if (message != nullptr && parts.course.past.empty() && !parts.declared.any_message &&
-      !parts.declared.messages.contains(message->type) && is_verbose(parts.request))
-    std::cerr << "warning: no handler takes a message of type '" + message->type + "', so it was skipped\n";
 }
 
 void resume(course& course, const dialogue& suspended) {
@@ -203,65 +204,16 @@ void record_key_id(context::parts& parts) {
     calls.push_back({std::string{key_id_note}, parts.request.key_id});
 }
 
-void warn_about_tells(const context::parts& parts) {
-  std::set<std::string> kinds;
-  for (const auto& mail : parts.result.mail)
-    if (mail.kind == mail_kind::tell)
-      kinds.insert(mail.actor.substr(0, mail.actor.find('/')));
-  if (kinds.empty())
-    return;
-  std::string list;
-  for (const auto& kind : kinds)
-    list += (list.empty() ? "" : ", ") + kind;
-  const auto owner = parts.request.actor.empty() ? "a conversation" : "the kind " + parts.declared.manifest.name;
-  std::fprintf(
-      stderr,
-      "warning: a handler of %s ended with a refusal or an uncaught failed wait, which discarded its tells to %s; "
-      "catch the failure and return normally\n",
-      owner.c_str(), list.c_str());
-}
-
-/// Of all that the handler has done, the refusal alone stays, and the answers from outside. So do the cancellations of
-/// the calls that its last wait has left unfinished.
-void keep_refusal_only(context::parts& parts, context& c) {
-  warn_about_tells(parts);
-  auto& result = parts.result;
-  const auto is_reply = [](const actor_mail& mail) { return mail.answers() && !mail.cancels; };
-  parts.course.answered = parts.course.answered && std::ranges::none_of(result.mail, is_reply);
-  result.messages.clear();
-  result.timers.clear();
-  result.seals.clear();
-  std::erase_if(result.mail, [](const actor_mail& mail) { return !mail.cancels || mail.call == 0; });
-  result.state.reset();
-  parts.state.reset();
-  if (parts.course.ends_call(parts.course.at)) { // no other answer will come: the dialogue is over
-    parts.forgot = false;
-    parts.course.awaited.clear();
-    parts.save_state();
-  }
-  if (parts.course.answered || !parts.answer(mail_kind::refusal, parts.sentence)) {
-    if (parts.person().is_zero() && parts.was_cancelled)
-      return;
-    if (parts.person().is_zero())
-      throw error{"the handler refused its input or did not catch a failed call, and no caller or user can be told"};
-    c.send<Refusal>(c.user(), [&](Refusal::Builder refusal) { refusal.setSentence(parts.sentence); });
-  }
-}
-
 void keep_all(context::parts& parts) {
-  if (parts.course.wrote_too_late())
-    throw error{
-        "what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
+  keep_changes(parts);
   if (parts.course.awaited.empty() || !parts.course.uses_journal)
     parts.need_awaited();
-  parts.save_state();
-  parts.result.rows = parts.changed_rows();
   if (parts.course.awaited.empty() && !parts.course.answered)
     parts.answer(mail_kind::answer, "");
 }
 
-/// Who has called is told, whatever the handler did. So the actor can go on; it also does behind mail that it may not
-/// take.
+/// The node decides when the caller gets the default refusal. The actor goes on after a call, and after mail that it
+/// may not take.
 turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   auto& result = parts.result;
   if (failed) {
@@ -290,8 +242,8 @@ void context::start(dialogue returned) {
 std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue* suspended) {
   const print_scope prints{parts};
   const handler_scope handling{parts};
-  report_unhandled(parts);
   has_discarded_dialogue = false;
+  const auto is_decided = [&] { return parts.refused && parts.can_roll_back(); };
   try {
     if (suspended != nullptr)
       resume(parts.course, *suspended);
@@ -303,16 +255,30 @@ std::exception_ptr run_handler(context::parts& parts, context& c, const dialogue
     if (has_discarded_dialogue && parts.course.awaited.empty())
       throw error{"the handler discarded the result of a function that returns dialogue, so that function did not run; "
                   "return its result from the handler"};
-  } catch (const call_failed& why) {
-    if (auto failure = parts.course.failures.escalate())
-      return failure;
+    if (!parts.course.awaited.empty() && !is_decided()) // this wait may be a compensation
+      parts.refused = false;
+  } catch (const input_refused& why) {
     parts.refused = true;
-    parts.was_cancelled = why.cancelled;
+    parts.sentence = why.sentence;
+  } catch (const call_failed& why) {
+    if (is_decided())
+      return nullptr;
+    parts.refused = true;
+    parts.uncaught = why;
     parts.sentence = why.what();
   } catch (...) {
-    return std::current_exception();
+    parts.refused = is_decided();
+    return parts.refused ? nullptr : std::current_exception();
   }
   return nullptr;
+}
+
+void keep_changes(context::parts& turn) {
+  if (turn.course.wrote_too_late())
+    throw error{
+        "what c.state() gave before a co_await was written to after it; call c.state() again. The same holds for rows"};
+  turn.save_state();
+  turn.result.rows = turn.changed_rows();
 }
 
 void dialogue::run() const {
@@ -383,16 +349,16 @@ turn_result result_of_run(context::parts& parts, context& c, const std::exceptio
       return request.given_up ? keep_dead_letter_effects(parts, true) : final_failure(parts, *parts.final_error);
     if (request.given_up) {
       if (parts.refused)
-        keep_refusal_only(parts, c);
-      return keep_dead_letter_effects(parts, (failed && !parts.refused) || parts.outside_failed);
+        end_with_refusal(parts, c);
+      return keep_dead_letter_effects(parts, failed || parts.outside_failed);
     }
     if (parts.outside_failed)
       return failure_by(parts, parts.outside_failed);
-    if (failed && !parts.refused)
+    if (failed)
       return failure_by(parts, failed);
     parts.need_recorded_calls();
     if (parts.refused)
-      keep_refusal_only(parts, c);
+      end_with_refusal(parts, c);
     else
       keep_all(parts);
     parts.result.journal = journal_update_of(parts);

@@ -1,5 +1,6 @@
 // What a bot remembers of a user: kept as Cap'n Proto, with the type beside it, so that a changed bot notices.
 #include "context_parts.hpp"
+#include "equal_values.hpp"
 #include "json_fields.hpp"
 #include "kept.capnp.h"
 #include "objects.hpp"
@@ -180,6 +181,12 @@ void context::forget() {
   parts_.state.reset();
   parts_.result.state = state_value{};
   parts_.forgot = true;
+}
+
+bool context::parts::has_changed_state() const {
+  if (forgot || !state)
+    return forgot;
+  return !have_equal_values(open_as(request.state, state_type, declared), *state, state_type);
 }
 
 void context::parts::save_state() {

@@ -26,8 +26,10 @@ public:
     for (;;) {
       if (pause_ && !pause_->run())
         return false;
-      if (pause_)
+      if (pause_) {
         whole_.stands = sleep_.stands;
+        whole_.failure = sleep_.failure;
+      }
       const auto told = has_more_ && whole_.stands == wait_state::phase::succeeded ? whole_.tell_more(page_size_) : 0;
       if (told == 0)
         return true;

@@ -55,6 +55,7 @@ public:
     return index < members_.all().size() ? members_.all()[index]->step : nullptr;
   }
   std::size_t count_steps() const override { return members_.count_steps(); }
+  bool awaits_work() const override { return members_.awaits_work(); }
 
 private:
   static bool is_waiting(const wait_state* member) { return member->stands == phase::waiting; }
@@ -116,6 +117,9 @@ private:
       members_.take_answer(*mail, is_lone_call_);
     else if (const auto* timer = std::get_if<timer_fired>(&cause); timer != nullptr && !interrupted_)
       take_deadline(timer->due);
+    // An operator has decided so, perhaps long after the timeout of the wait.
+    if (turn_.request.again && !interrupted_ && whole_.what != kind::first && members_.restart_failed_steps())
+      times_out_ = no_deadline;
     has_few_open_calls_ = members_.open_calls() <= turn_waits_max;
   }
 
@@ -137,14 +141,37 @@ private:
     return found == members_.all().end() ? nullptr : *found;
   }
 
+  /// An interruption is attributed to unfinished work, if there is any.
+  wait_failure describe_interruption() const {
+    const auto rank = [](const wait_state* member) {
+      return std::pair{is_waiting(member), member->what == kind::step || member->what == kind::call};
+    };
+    return {subject_of(*std::ranges::max(members_.all(), {}, rank)), interrupted_ == phase::late,
+            interrupted_ == phase::cancelled};
+  }
+
+  void note_outcome(const wait_state* decisive) {
+    auto& course = turn_.course;
+    if (interrupted_ || (decisive != nullptr && decisive->stands != phase::succeeded)) {
+      auto failure = interrupted_ ? describe_interruption() : failure_of(*decisive);
+      failure.follows_failure = std::exchange(course.has_failed, true) && awaits_work();
+      whole_.failure = std::make_shared<wait_failure>(std::move(failure));
+    }
+    course.last_failure = whole_.failure;
+    const auto* mail = std::get_if<actor_mail>(&turn_.request.cause);
+    if (course.has_outcomes() && mail != nullptr && mail->actor == signal_sender &&
+        (whole_.what != kind::all || members_.all().size() == 1))
+      turn_.signal = mail;
+  }
+
   void finish() {
     const auto* decisive = find_decisive();
+    note_outcome(decisive);
     for (auto* member : members_.all())
       if (is_waiting(member))
         member->stands = interrupted_.value_or(phase::late);
     std::ranges::move(members_.cancel_calls(), std::back_inserter(turn_.result.mail));
     whole_.stands = interrupted_.value_or(decisive ? decisive->stands : phase::succeeded);
-    turn_.course.failures.note_end(whole_.stands != phase::succeeded, members_.all());
     if (decisive != nullptr && decisive != &whole_) {
       whole_.answer = decisive->answer;
       whole_.step = decisive->step;
@@ -155,7 +182,8 @@ private:
   wait_state& whole_;
   const bool is_lone_call_; ///< it is recorded as releases without groups record it
   group_members members_;
-  const wall_ms began_, times_out_;
+  const wall_ms began_;
+  wall_ms times_out_;
   std::optional<phase> interrupted_; ///< by the timeout or a cancellation
   bool has_few_open_calls_ = false;  ///< so that one turn can cancel them
 };

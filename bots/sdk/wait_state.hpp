@@ -5,7 +5,6 @@
 
 #include <chrono>
 #include <functional>
-#include <span>
 #include <stop_token>
 
 namespace signet::bots {
@@ -15,6 +14,14 @@ struct step_function {
   step_wanted wanted;
   std::function<parcel(const std::string& key, const std::stop_token& stop)> work;
   std::string key{}; ///< is set when its wait starts
+};
+
+/// What an operator may have to know about a wait that has failed.
+struct wait_failure {
+  std::string subject;      ///< what has failed, without its content
+  bool is_given_up = false; ///< it has timed out or run out of attempts, so its outcome is unknown
+  bool is_cancelled = false;
+  bool follows_failure = false; ///< it has ended a wait for steps or calls that came after another failure
 };
 
 struct wait_state {
@@ -34,18 +41,8 @@ struct wait_state {
   wall_ms ends{};                     ///< of a call or a sleep that has started
   const actor_mail* answer = nullptr; ///< to the call, or the refusal that a group throws; in a request of the replay
   std::size_t winner = 0;             ///< of `first`
-};
-
-/// A step that follows a failed wait may be a compensation, so its handler must not end unnoticed without it.
-class failed_waits {
-public:
-  void note_end(bool has_failed, std::span<wait_state* const> members = {});
-  /// The error of a handler that has not caught a call_failed. Null: it refuses its input.
-  std::exception_ptr escalate() const;
-
-private:
-  bool has_failed_ = false;
-  std::optional<std::string> abandoned_step_;
+  std::shared_ptr<const wait_failure> failure{}; ///< of a wait that was awaited and has failed
+  bool has_reply = false;                        ///< of a signal
 };
 
 /// A wait that has started.
@@ -57,8 +54,14 @@ public:
   /// Null: that member is not a step.
   virtual std::shared_ptr<step_function> step_at(std::size_t /*index*/) const { return nullptr; }
   virtual std::size_t count_steps() const { return 0; }
+  /// Whether it ends only with steps or calls, and so may belong to a compensation.
+  virtual bool awaits_work() const { return false; }
 };
 
+/// Names a step, call, signal or sleep for the operator. It omits the key of an actor, which may be personal data.
+std::string subject_of(const wait_state& wait);
+/// For a step, call or signal that has not succeeded.
+wait_failure failure_of(const wait_state& wait);
 /// Throws the call_failed of a wait that has not succeeded, or error if it was not awaited.
 void throw_failure_of(const wait_state& wait);
 

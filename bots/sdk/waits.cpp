@@ -27,6 +27,17 @@ bool is_given_up_step(const wait_state& wait) {
          (wait.answer->type == step_failed_type || wait.answer->type == step_late_type);
 }
 
+call_failed exception_of(const wait_state& wait) {
+  if (wait.stands == phase::late)
+    return {"There was no answer in time.", true};
+  if (wait.stands == phase::cancelled)
+    return {std::string{cancelled_sentence}, false, true};
+  const std::string text{as_text(wait.answer->body)};
+  if (is_given_up_step(wait))
+    return {"The step \"" + wait.step->name + "\" failed: " + text, wait.answer->type == step_late_type};
+  return {wait.answer->type.empty() ? "The answer was erased." : text, false};
+}
+
 /// The wait for a person's answer to a question.
 class awaited_answer final : public running_wait {
 public:
@@ -35,7 +46,12 @@ public:
   bool run() override {
     if (!turn_.suspend(type_))
       return false;
-    turn_.course.failures.note_end(!std::holds_alternative<message_arrived>(turn_.request.cause));
+    auto& course = turn_.course;
+    course.last_failure.reset();
+    if (course.ends_call(course.at)) {
+      course.last_failure = std::make_shared<wait_failure>(wait_failure{"a question"});
+      course.has_failed = true;
+    }
     return true;
   }
 
@@ -46,38 +62,25 @@ private:
 
 } // namespace
 
-void failed_waits::note_end(bool has_failed, std::span<wait_state* const> members) {
-  abandoned_step_.reset();
-  if (!has_failed || !std::exchange(has_failed_, true))
-    return;
-  const auto found = std::ranges::find_if(members, [](const wait_state* each) {
-    return each->step && (each->answer == nullptr || is_given_up_step(*each));
-  });
-  if (found != members.end())
-    abandoned_step_ = (*found)->step->name;
+std::string subject_of(const wait_state& wait) {
+  if (wait.step)
+    return "the step \"" + wait.step->name + "\"";
+  if (wait.what == wait_state::kind::call)
+    return "the call of " + wait.call.type + " to " + wait.call.actor.substr(0, wait.call.actor.find('/'));
+  return wait.what == wait_state::kind::signal ? "the signal " + wait.call.type : "a sleep";
 }
 
-std::exception_ptr failed_waits::escalate() const {
-  if (!abandoned_step_)
-    return nullptr;
-  return std::make_exception_ptr(
-      error{"the step \"" + *abandoned_step_ +
-            "\" did not finish after an earlier wait had failed, so a compensation may be incomplete; check the "
-            "service, and then drop this letter, or catch the failure and retry"});
+wait_failure failure_of(const wait_state& wait) {
+  return {subject_of(wait), wait.stands == phase::late || is_given_up_step(wait)};
 }
 
 void throw_failure_of(const wait_state& wait) {
   need_outcome(wait);
-  if (wait.stands == phase::late)
-    throw call_failed{"There was no answer in time.", true};
-  if (wait.stands == phase::cancelled)
-    throw call_failed{std::string{cancelled_sentence}, false, true};
-  if (is_given_up_step(wait))
-    throw call_failed{"The step \"" + wait.step->name + "\" failed: " + std::string{as_text(wait.answer->body)},
-                      wait.answer->type == step_late_type};
-  if (wait.stands == phase::refused)
-    throw call_failed{wait.answer->type.empty() ? "The answer was erased." : std::string{as_text(wait.answer->body)},
-                      false};
+  if (wait.stands == phase::succeeded)
+    return;
+  auto failed = exception_of(wait);
+  failed.origin = wait.failure ? wait.failure : std::make_shared<wait_failure>(failure_of(wait));
+  throw call_failed{failed};
 }
 
 wait_handle::wait_handle(context& of) : of_{&of}, number_{of.parts_.course.waits.size() - 1} {}
@@ -104,6 +107,8 @@ std::string_view wait_handle::answered_text(std::string_view type) const {
 any_object& wait_handle::answered_object(const object_type& type) const {
   need_no_step();
   auto object = read_object(as_bytes(answered_text(name_of(type))), type, content_type_json);
+  if (!object && of_->parts_.course.waits.at(number_).what == wait_state::kind::signal)
+    of_->refuse("What you have sent as " + name_of(type) + " cannot be read.");
   if (!object)
     throw error{"the answer cannot be read as " + name_of(type)};
   return of_->parts_.forgotten.emplace_back(*std::move(object));
@@ -157,7 +162,8 @@ bool context::is_answered(std::string_view type, const std::optional<wait_handle
 
 void context::need_answer() const {
   if (!std::holds_alternative<message_arrived>(parts_.request.cause))
-    throw_failure_of({.stands = is_cancellation(parts_.request.cause) ? phase::cancelled : phase::late});
+    throw_failure_of({.stands = is_cancellation(parts_.request.cause) ? phase::cancelled : phase::late,
+                      .failure = parts_.course.last_failure});
 }
 
 void context::parts::need_awaited() const {

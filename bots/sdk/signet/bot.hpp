@@ -70,6 +70,7 @@ protected:
   using dialogue = bots::dialogue;
   using error = bots::error;
   using call_failed = bots::call_failed;
+  using input_refused = bots::input_refused;
   using typed_key = bots::typed_key;
   static constexpr auto pause = after_dead_letter::pause;
   static constexpr auto skip = after_dead_letter::skip;
@@ -84,7 +85,7 @@ protected:
   void on(Handle handle) {
     on_object(type_of<T>(), [handle = std::move(handle)](context& c) { return handle(c, c.object<T>()); });
   }
-  /// Every message that none of the others takes. Without it they are passed over.
+  /// Every message that none of the others takes. Without it they are refused.
   void on_message(handler handle);
   void on_timer(std::string_view name, handler handle);
   /// Every timer without a handler of its own: for names made while running; c.timer().name tells which.

@@ -204,8 +204,9 @@ public:
     reply(question);
     return answer<std::string_view>{*this};
   }
-  /// Unless `holds`, refuses what the user has sent: the handler ends here, the user is sent a Refusal with this
-  /// sentence, and nothing else of this run counts. That is no failure. Do not catch what it throws.
+  /// Unless `holds`, throws input_refused, which refuses the message, mail, answer or signal that has just arrived:
+  /// this turn is undone, and its sender is told. After an answer or a signal, the handler waits again. After any other
+  /// wait, the turn counts, and the handler may compensate before it ends.
   void validate(bool holds, std::string_view sentence) {
     if (!holds)
       refuse(sentence);
@@ -267,14 +268,14 @@ public:
   }
   /// The next tell or call of this type, which may already be waiting in this actor's mailbox.
   template <class T>
-  call_answer<T> signal() {
+  signal_wait<T> signal() {
     prepare_signal(name_of(type_of<T>()));
-    return call_answer<T>{*this};
+    return signal_wait<T>{*this};
   }
   /// The same by the name of the type, such as "text". co_await gives the body.
-  call_answer<> signal(std::string_view type) {
+  signal_wait<> signal(std::string_view type) {
     prepare_signal(type);
-    return call_answer<>{*this};
+    return signal_wait<>{*this};
   }
   /// A secret URL that works once, while this invocation runs. signal(type) gives the JSON that is posted to it.
   std::string callback(std::string_view type, milliseconds expires_in = std::chrono::days{7});

@@ -3,6 +3,7 @@
 
 #include "signet/typed.hpp"
 
+#include <memory>
 #include <stdexcept>
 
 namespace signet::bots {
@@ -29,14 +30,24 @@ struct parcel {
   bool personal = true; ///< see context::impersonal
 };
 
-/// Thrown by co_await c.call(…): the actor has refused or has given the call up, the call would deadlock, or the
-/// deadline has passed. A handler that does not catch it refuses with the same sentence.
+struct wait_failure;
+
+/// Thrown by co_await: a step has failed finally, the callee has refused, the call would deadlock, the wait is late, or
+/// this invocation was cancelled. If it leaves the handler, the sender is refused with the same sentence. If nobody can
+/// act on that, it becomes a dead letter.
 class call_failed : public std::runtime_error {
 public:
   call_failed(const std::string& sentence, bool too_late, bool was_cancelled = false)
       : runtime_error{sentence}, late{too_late}, cancelled{was_cancelled} {}
-  bool late;      ///< the deadline has passed: a call that had begun may still count
-  bool cancelled; ///< the invocation that waited was cancelled
+  bool late;                                    ///< the deadline has passed: a call that had begun may still count
+  bool cancelled;                               ///< the invocation that waited was cancelled
+  std::shared_ptr<const wait_failure> origin{}; ///< for the SDK; null: no wait has thrown it
+};
+
+/// Thrown by context::refuse(). Catch it only to compensate, and then throw it again. It is no std::exception, so that
+/// handlers do not catch it by accident.
+struct input_refused {
+  std::string sentence;
 };
 
 } // namespace signet::bots

@@ -22,7 +22,8 @@ namespace signet::bots {
 
 class context;
 
-/// The timeout and retry policy of context::run. Without `attempts` and `retry_for`, a step is retried for 12 hours.
+/// The timeout and retry policy of context::run. Without `attempts` and `retry_for`, a step is retried for 12 hours,
+/// and then waits for an operator.
 struct step_options {
   std::chrono::milliseconds timeout = std::chrono::minutes{10}; ///< of one attempt; at most 24 hours
   std::optional<std::uint32_t> attempts{};
@@ -44,6 +45,9 @@ protected:
   std::string_view answered_text(std::string_view type) const;
   any_object& answered_object(const object_type& type) const;
   std::size_t winner() const;
+  const permalink& user_of_signal() const;
+  std::string sender_of_signal() const;
+  void reply_to_signal(const parcel& what) const;
 
 private:
   friend class context;
@@ -51,7 +55,7 @@ private:
   std::size_t number_;
 };
 
-/// What run(), call() and signal() give. co_await gives its result().
+/// What run() and call() give. co_await gives its result().
 template <class T = std::string_view>
 class [[nodiscard]] call_answer : public wait_handle {
 public:
@@ -70,6 +74,20 @@ public:
     else
       return answered_object(type_of<T>()).template read<T>();
   }
+};
+
+/// What signal() gives. Its own functions throw error until the signal has arrived.
+template <class T = std::string_view>
+class [[nodiscard]] signal_wait : public call_answer<T> {
+public:
+  explicit signal_wait(context& to) : call_answer<T>{to} {}
+
+  /// The person or client on whose behalf it was sent; zero: nobody.
+  const permalink& user() const { return this->user_of_signal(); }
+  /// The actor that has sent it, as KIND/KEY or BOT/KIND/KEY. A conversation or a client is user/PERMALINK.
+  std::string sender() const { return this->sender_of_signal(); }
+  /// Answers a call or a request, which is possible until the next wait. After a tell, it writes to the person.
+  void reply(const parcel& what) const { this->reply_to_signal(what); }
 };
 
 /// What all() and first() give: co_await gives nothing, or the index of the first. Groups cannot be nested.
