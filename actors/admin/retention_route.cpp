@@ -8,6 +8,7 @@
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/steps.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/runs.hpp"
 
@@ -82,8 +83,9 @@ result<admin::retention::change> propose_retention_change(const running_node& at
     return fail(answer->code, "it is not published here, so nothing was erased; signet member list shows the members");
   if (answer->code != ec::ok)
     return fail(answer->code, "nothing was erased; signet member list shows the members");
+  auto now = retention_status(at); // first, so that an erasure that it does not list as pending has its index
   const auto erased = storage::get<storage::table::erased>(at.store.read(), {what.who});
-  return admin::retention::change{.now = retention_status(at), .index = value(erased ? erased->index : answer->index)};
+  return admin::retention::change{.now = std::move(now), .index = value(erased ? erased->index : answer->index)};
 }
 
 /// The places where this node still holds deleted content.
@@ -121,6 +123,8 @@ result<admin::retention::change> erase_member(const running_node& at, const admi
   const auto who = permalink::parse(request.who);
   if (!who)
     return fail(ec::configuration, "specify the person by permalink");
+  if (const auto erased = storage::get<storage::table::erased>(at.store.read(), {*who}))
+    return admin::retention::change{.now = retention_status(at), .index = value(erased->index)};
   return propose_retention_change(at, {.what = retention_command::kind::person, .node = at.settings.name, .who = *who});
 }
 
@@ -138,6 +142,10 @@ admin::retention::state retention_status(const running_node& at) {
                               .folded_up_to = value(storage::read_pruning(txn).front)};
   if (value(stored.newest) != 0)
     out.leftovers = leftovers(at, txn);
+  for (const auto& [who, deadline] : storage::read_pending_erasures(txn))
+    out.pending_erasures.push_back({.who = who.hex(),
+                                    .invocations = storage::find_personal_invocations(txn, who).size(),
+                                    .seconds_left = (value(std::max(deadline, now)) - value(now) + 999) / 1'000});
   for (const auto& [name, field] : ttl_fields)
     out.lives_s[std::string(name)] = stored.rules.*field == ttl_forever ? 0 : stored.rules.*field;
   return out;

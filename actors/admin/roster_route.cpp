@@ -8,6 +8,7 @@
 #include "messages/admin/roster.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/gateways.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/quota.hpp"
 #include "storage/views/read.hpp"
 
@@ -77,6 +78,7 @@ result<std::vector<admin::roster::member>> list_members(const running_node& at,
     out.push_back({.who = who.hex(),
                    .banned = person.banned,
                    .erased = storage::is_erased(txn, who),
+                   .erasing = storage::is_being_erased(txn, who),
                    .sent_messages = person.sent.messages,
                    .sent_bytes = person.sent.size_bytes,
                    .today_messages = today.messages,

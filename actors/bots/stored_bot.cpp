@@ -2,6 +2,7 @@
 
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
+#include "actors/bots/scheduler/erasure_turns.hpp"
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/requests/client_access.hpp"
@@ -19,6 +20,7 @@
 #include "storage/views/attachments.hpp"
 #include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -183,6 +185,13 @@ std::optional<storage::letter_terms_row> stored_bot::terms_of(std::uint64_t lett
 
 bool stored_bot::has_too_many_letters(const permalink& sender) { return storage::has_too_many_letters(store_.read(), who_, sender); }
 
+bool stored_bot::is_cancelled_by_erasure(const permalink& user) {
+  const auto suspended = storage::read_open_work(store_.read(), who_, user).suspended;
+  return suspended && suspended->is_cancelled_by_erasure;
+}
+
+bool stored_bot::is_cancelled_through_caller(const open_call& call) { return signet::is_cancelled_through_caller(store_.read(), call); }
+
 bool stored_bot::is_awaited(const open_call& call) { return is_call_awaited(store_.read(), call); }
 
 lane_tail stored_bot::lane(const permalink& recipient) {
@@ -269,6 +278,7 @@ bots::message_sealed stored_bot::sealed(const storage::read_txn& txn, const seal
 cause_content stored_bot::content_of(const permalink& user, const bot_cause& cause, bool with_signature) {
   const auto txn = store_.read();
   cause_content out{.what = {}, .is_user_erased = storage::is_erased(txn, user)};
+  out.is_user_being_erased = storage::is_being_erased(txn, user);
   if (cause.letter != 0)
     out.letter = storage::read_invocation_status(txn, {who_, user, cause.letter}).turn;
   switch (cause.what) {
@@ -295,6 +305,7 @@ cause_content stored_bot::content_of(const permalink& user, const bot_cause& cau
         auto& mail = out.what.emplace<bots::actor_mail>(bots::cancellation());
         mail.call = number_in(timer.payload);
         out.is_forced = as_text(timer.payload).ends_with(forced_cancellation);
+        out.is_from_erasure = as_text(timer.payload).ends_with(storage::erasure_cancellation);
         break;
       }
       out.what = std::move(timer);

@@ -4,6 +4,7 @@
 #include "messages/util/test_values.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/retention/steps.hpp"
+#include "storage/views/pending_erasures.hpp"
 
 namespace signet {
 namespace {
@@ -62,6 +63,10 @@ void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_o
 
 void look_for_work(reaper_self self, const storage::read_txn& txn) {
   const auto& services = self->state.services;
+  const auto now = services.clock->wall();
+  if (const auto who = self->state.now.surely ? storage::find_due_erasure(txn, now) : std::nullopt)
+    return propose_deletion(self, retention_entry({.what = retention_command::kind::person, .who = *who, .until = now}),
+                            [self](bool is_applied) { rest(self, is_applied); });
   if (auto erasures = services.restored->is_closed()
                           ? services.restored->step(txn, *services.clock, self->state.now.majority)
                           : std::nullopt)

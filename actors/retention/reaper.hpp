@@ -1,7 +1,7 @@
 #pragma once
 // REAPER: on the node that leads, proposes a step (storage/retention/steps.hpp) whenever one has work. A step too many
 // does no harm. Before each step it logs the copies that bots have made (storage/retention/copies.hpp), so that the
-// step reaches them. On every node it steps the restore gate.
+// step reaches them. It also finishes pending erasures. On every node it steps the restore gate.
 
 #include "actors/clock/node_clock.hpp"
 #include "actors/retention/restore_gate.hpp"

@@ -63,6 +63,9 @@ constexpr advice_row advice_rows[] = {
      "reload"},
     {"quota", "inbox_bytes",
      "the recipient must read and acknowledge messages; or raise the quota: signet member quota"},
+    {"quota", "dead_letters",
+     "too many messages of this sender have failed at one bot; fix the bot, then use signet bot retry or signet bot "
+     "drop"},
     {"quota", "", "the quota resets at midnight UTC; or raise it: signet member quota"},
     {"slow_consumer", "", "the client must read faster; it can reconnect and loses no messages"},
     {"message", "not_for_here", "the recipient is not published here, or the body names another cluster id"},

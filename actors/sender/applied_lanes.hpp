@@ -24,7 +24,9 @@ public:
   bool recipient_known(const permalink& who) override {
     return storage::find_identity(txn_, who) && !storage::is_erased(txn_, who);
   }
-  bool is_over_quota(const permalink& who) override { return may_ && (!may_->used_up().empty() || may_->is_full(who)); }
+  bool is_over_quota(const permalink& who) override {
+    return may_ && (!may_->used_up().empty() || !may_->used_up_at(who).empty());
+  }
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
   }

@@ -30,7 +30,8 @@ sender_actor::behavior_type sender_state::make_behavior() {
   return {[this](const submit_batch& request) { return submit(request); }};
 }
 
-batch_answer sender_state::answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links) const {
+batch_answer sender_state::answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links,
+                                       const verified_batch& batch) const {
   receipt content;
   content.root = root;
   content.lines.reserve(outcomes.size());
@@ -41,13 +42,13 @@ batch_answer sender_state::answer_with(const digest& root, std::span<const outco
   const auto bad = std::ranges::find_if_not(outcomes, &outcome::good);
   if (bad != outcomes.end() && bad->code != outcome_code::rate_limited)
     tell_refusal({"message", to_bytes(author_.view()), {}, std::string(signet::name(bad->code)), {}});
-  const bool limited = std::ranges::count(outcomes, outcome_code::rate_limited, &outcome::code) > 0;
-  auto quota = limited ? name_quota(content) : std::string{};
+  const auto limited = static_cast<std::size_t>(std::ranges::find(outcomes, outcome_code::rate_limited, &outcome::code) - outcomes.begin());
+  auto quota = limited < outcomes.size() ? name_quota(content, batch.messages()[limited].header.recipient) : std::string{};
   return {ec::ok, content.all_good(), share(make_receipt(content)), std::move(quota), std::ranges::any_of(outcomes, &outcome::good)};
 }
 
 /// Says in the receipt which one it was, and when to try again; returns the same in words.
-std::string sender_state::name_quota(receipt& in) const {
+std::string sender_state::name_quota(receipt& in, const permalink& recipient) const {
   constexpr std::uint32_t look_again_ms = 60'000;
   const auto now = services_.clock->wall();
   const auto txn = services_.store->read();
@@ -55,9 +56,12 @@ std::string sender_state::name_quota(receipt& in) const {
   if (may.is_banned())
     return std::string{signet::name(ec::banned)};
   const bool daily = !may.used_up().empty();
-  in.quota = daily ? may.used_up() : "inbox_bytes";
+  const bool has_letters = may.used_up_at(recipient) == storage::dead_letters_quota;
+  in.quota = daily ? may.used_up() : has_letters ? storage::dead_letters_quota : "inbox_bytes";
   in.retry_after_ms = daily ? static_cast<std::uint32_t>(storage::day_ms - value(now) % storage::day_ms) : look_again_ms;
   report(security_kind::quota, author_, {}, in.quota);
+  if (!daily && has_letters)
+    return "quota " + in.quota + " until an operator has retried or dropped this sender's failed messages at the bot";
   const auto again = static_cast<std::time_t>((value(now) + in.retry_after_ms) / 1'000);
   return "quota " + in.quota + " until " + (daily ? fmt::format("{:%FT%TZ}", fmt::gmtime(again)) : "the recipient has read");
 }
@@ -128,7 +132,7 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
         report(security_kind::gap, author_, verified->messages()[i].header.recipient.view(), {});
         break;
       }
-    return answer_with(verified->root(), verdict.outcomes, links);
+    return answer_with(verified->root(), verdict.outcomes, links, *verified);
   }
 
   auto promise = self_->make_response_promise<batch_answer>();
@@ -140,7 +144,7 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
   self_->request(services_.replica, caf::infinite,
                  propose_entry{share(batch_entry(*request.raw)), verdict.maybe, true, proven})
     .then(
-      [this, promise, ticket = verdict.ticket, root,
+      [this, promise, ticket = verdict.ticket, root, proven,
        links = std::move(links)](const entry_result& done) mutable {
         const bool early = gate_->came_too_early(ticket, done.outcomes);
         if (done.all_good() && !services_.barrier->is_visible(done.index))
@@ -151,7 +155,7 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
         else if (done.outcomes.size() != links.size())
           promise.deliver(refuse(done.code == ec::ok ? ec::internal : done.code, root));
         else
-          promise.deliver(answer_with(root, done.outcomes, links));
+          promise.deliver(answer_with(root, done.outcomes, links, *proven));
       },
       [this, promise, ticket = verdict.ticket, signer, proven, judged = std::move(verdict.outcomes)](const caf::error& why) mutable {
         auto problem = from_caf(why);

@@ -44,8 +44,9 @@ public:
   caf::result<batch_answer> submit(const submit_batch& request);
 
 private:
-  batch_answer answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links) const;
-  std::string name_quota(receipt& in) const;
+  batch_answer answer_with(const digest& root, std::span<const outcome> outcomes, std::span<const link> links,
+                           const verified_batch& batch) const;
+  std::string name_quota(receipt& in, const permalink& recipient) const;
   batch_answer refuse(ec problem, const digest& root, std::uint32_t retry_after_ms = 0) const;
   void report(security_kind kind, const permalink& subject, bytes_view object, std::string detail) const;
 

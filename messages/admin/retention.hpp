@@ -6,11 +6,20 @@
 
 namespace signet::admin::retention {
 
+/// The erasure of a person whose invocations are compensating.
+struct pending_erasure {
+  std::string who{};
+  std::uint64_t invocations{}, seconds_left{}; ///< with no invocation, it waits for mail
+  SIGNET_JSON_FIELDS(who, invocations, seconds_left)
+};
+
 struct state {
   std::map<std::string, std::uint32_t> lives_s{}; ///< by the names in ttl_fields; 0 means forever
   std::uint64_t sure_ms{}, waits_for_clock_s{}, erased_up_to{}, records_to_search{}, folded_up_to{};
   std::vector<advice> leftovers{}; ///< places on this node that still hold deleted contents
-  SIGNET_JSON_FIELDS(lives_s, sure_ms, waits_for_clock_s, erased_up_to, records_to_search, folded_up_to, leftovers)
+  omitted_if_empty<pending_erasure> pending_erasures{};
+  SIGNET_JSON_FIELDS(lives_s, sure_ms, waits_for_clock_s, erased_up_to, records_to_search, folded_up_to, leftovers,
+                     pending_erasures)
 };
 
 struct set_request {

@@ -27,13 +27,13 @@ struct state {
 
 struct member {
   std::string who{};
-  bool banned{}, erased{};
+  bool banned{}, erased{}, erasing{};
   nullable<std::string> bot{};
   std::uint64_t sent_messages{}, sent_bytes{}, today_messages{}, today_bytes{};
   std::uint64_t inbox_messages{}, inbox_bytes{}, waiting_bytes{};
   nullable<quota_values> quotas{}; ///< null for a bot
-  SIGNET_JSON_FIELDS(who, banned, erased, bot, sent_messages, sent_bytes, today_messages, today_bytes, inbox_messages,
-                     inbox_bytes, waiting_bytes, quotas)
+  SIGNET_JSON_FIELDS(who, banned, erased, erasing, bot, sent_messages, sent_bytes, today_messages, today_bytes,
+                     inbox_messages, inbox_bytes, waiting_bytes, quotas)
 };
 
 struct member_request {

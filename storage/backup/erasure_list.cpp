@@ -7,6 +7,7 @@
 #include "storage/retention/erasure.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/restores.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/read.hpp"
 
@@ -32,7 +33,7 @@ void each_kept_record(const environment& store, log_index after, log_index end,
 /// An entry may have been refused: an unsend, because the recipient acknowledged the message in between.
 bool took_effect(const read_txn& txn, const retention_command& what) {
   if (what.what == retention_command::kind::person)
-    return is_erased(txn, what.who);
+    return is_erased(txn, what.who) || is_being_erased(txn, what.who);
   if (what.what == retention_command::kind::inbox)
     return inbox_position{what.place} <= inbox_gone(txn, what.who);
   if (has_tombstone(txn, what.message))

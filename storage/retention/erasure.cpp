@@ -12,6 +12,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/push_subscriptions.hpp"
 #include "storage/views/quota.hpp"
@@ -108,12 +109,16 @@ void erase_person(applying& at, const permalink& who) {
   require_before_deleting(!find_bot(at.txn, who), "a bot is never erased as a person", at.index);
   require_before_deleting(!is_erased(at.txn, who), "a person is erased only once", at.index);
   put<table::erased>(at.txn, {who}, {at.index});
+  if (is_being_erased(at.txn, who))
+    erase<table::pending_erasures>(at.txn, {who});
   erase_sessions(at, who);
   at.moved.clear(); // no bot is told of him any more
   // Stored data: logs below level 3.
   if (at.level >= level_of_mentions)
     queue_purge(at, who);
   for (const auto& each : read_bots(at.txn)) { // a removed bot keeps its row
+    if (at.level >= level_of_outcomes && value(each.row.release) != 0)
+      report_unfinished_work(at.txn, at.index, at.now, {each.bot, who});
     forget_user(at.txn, each.bot, who);
     at.earlier.let_go(table::conversations::ref, encode_key(bot_user_key{each.bot, who}),
                       [](const row&) { return true; });
@@ -133,6 +138,19 @@ void erase_person(applying& at, const permalink& who) {
   person_row nobody;
   nobody.banned = true;
   put<table::people>(at.txn, {who}, nobody);
+}
+
+/// True: the person has unfinished work, which gets time to compensate. The reaper then repeats the command.
+bool postpone_erasure(applying& at, const retention_command& what) {
+  // Stored data: logs below level 5.
+  if (at.level < level_of_outcomes || is_erasure_due(at.txn, what.who, std::max(at.now, what.until)))
+    return false;
+  if (!is_being_erased(at.txn, what.who)) {
+    begin_erasure(at.txn, what.who, at.now);
+    erase_sessions(at, what.who);
+    at.moved.clear();
+  }
+  return true;
 }
 
 void purge_messages(redaction_plan& work, const past_record& record) {
@@ -258,7 +276,7 @@ void apply_retention_command(applying& at, const retention_command& what, entry_
     case kind::cut:
     case kind::base_snapshot: out.code = settle_cut(at, what); break;
     case kind::person:
-      if (!is_erased(at.txn, what.who)) {
+      if (!is_erased(at.txn, what.who) && !postpone_erasure(at, what)) {
         erase_person(at, what.who);
         standing.people.wanted = at.index;
       }
@@ -280,6 +298,7 @@ void apply_erasures_restored(applying& at, const std::vector<erasure>& what, ent
     } else if (each.what == erasure::kind::inbox) {
       empty_inbox_again(at, each);
     } else if (!is_erased(at.txn, each.who) && !find_bot(at.txn, each.who)) {
+      // Nothing compensates here: the work may have ended in another way in the period that the restore has lost.
       erase_person(at, each.who);
       standing.people.wanted = at.index;
     }

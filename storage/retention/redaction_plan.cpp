@@ -4,6 +4,7 @@
 #include "storage/log/times.hpp"
 #include "storage/tables/precondition.hpp"
 #include "storage/views/attachments.hpp"
+#include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/pruned.hpp"
 #include "storage/views/quota.hpp"
@@ -120,19 +121,23 @@ void redaction_plan::drop_events(const past_record& record, const std::function<
   }
 }
 
-bool redaction_plan::has_letter(const permalink& bot, const permalink& user,
-                                const std::function<bool(const dead_letter_row&)>& fits) {
-  const auto [known, is_new] = letters_.try_emplace(bot);
-  if (is_new)
-    for (auto& each : read_dead_letters(at.txn, bot, 0, SIZE_MAX))
-      known->second.emplace(permalink{each.row.user}, std::move(each.row));
-  const auto [first, last] = known->second.equal_range(user);
-  return std::any_of(first, last, [&](const auto& each) { return fits(each.second); });
+const letter_holdings& redaction_plan::letters_of(const permalink& bot, const permalink& user) {
+  const auto [known, is_new] = letters_.try_emplace({bot, user});
+  auto& out = known->second;
+  if (!is_new || at.txn.count(table::dead_letters::ref) == 0)
+    return out;
+  for (const auto rows = at.txn.rows_so_far(); const auto number : find_letters_of(at.txn, {bot, user})) {
+    const auto letter = find_dead_letter(at.txn, bot, number).value();
+    out.numbers[letter.index].push_back(number);
+    out.messages.insert(letter.cause.position);
+    out.timers.emplace(letter.cause.timer, letter.cause.due);
+    at.txn.forget_rows(rows);
+  }
+  return out;
 }
 
 bool redaction_plan::waits_for_bot(const permalink& bot, const permalink& user, inbox_position position) {
-  return position > read_conversation(at.txn, bot, user).handled ||
-         has_letter(bot, user, [&](const dead_letter_row& letter) { return letter.cause.position == position; });
+  return position > read_conversation(at.txn, bot, user).handled || letters_of(bot, user).messages.contains(position);
 }
 
 bool redaction_plan::waits_for_seal(log_index index) {

@@ -30,6 +30,14 @@ bool was_taken(const read_txn& txn, const cursor_moved& moved, log_index at);
 /// visit(leaf, header); the header is all zero where the body is none.
 void each_header(const stored_batch& batch, const std::function<void(std::uint16_t, const message_header&)>& visit);
 
+/// What the dead letters of one conversation keep from retention.
+struct letter_holdings {
+  std::map<log_index, std::vector<std::uint64_t>> numbers; ///< by the entry that has set them aside last
+  std::set<inbox_position> messages;
+  std::set<std::pair<timer_name, wall_ms>> timers;
+  bool has_letter_since(log_index index) const { return numbers.lower_bound(index) != numbers.end(); }
+};
+
 class redaction_plan {
 public:
   explicit redaction_plan(applying& entry, std::uint64_t budget = 0) : at{entry}, budget_{budget} {}
@@ -42,7 +50,7 @@ public:
   /// Of the security events that this record has written.
   void drop_events(const past_record& record, const std::function<bool(const event_row&)>& goes);
 
-  bool has_letter(const permalink& bot, const permalink& user, const std::function<bool(const dead_letter_row&)>& fits);
+  const letter_holdings& letters_of(const permalink& bot, const permalink& user);
   bool waits_for_bot(const permalink& bot, const permalink& user, inbox_position position);
   /// Whether a bot is yet to be given the seal of a message in this record.
   bool waits_for_seal(log_index index);
@@ -55,9 +63,9 @@ public:
 private:
   std::uint64_t budget_, spent_ = 0;
   std::map<log_index, redacted_parts> wanted_;
-  redacted_parts of_pruned_;                                               // nobody looks at it
-  std::vector<log_index> loosened_;                                        // their events went
-  std::map<permalink, std::multimap<permalink, dead_letter_row>> letters_; // by bot and user
+  redacted_parts of_pruned_;                                           // nobody looks at it
+  std::vector<log_index> loosened_;                                    // their events went
+  std::map<std::pair<permalink, permalink>, letter_holdings> letters_; // by bot and user
   std::optional<std::set<log_index>> to_be_sealed_;
 };
 

@@ -78,7 +78,7 @@ public:
     if (const auto* entry = std::get_if<committed_content>(&record.entry.what))
       for (const auto& turn : entry->turns)
         if (turn.what == bot_turn::outcome::set_aside)
-          erase_journals_set_aside_by(txn_, entry->bot, turn.user, record.index);
+          erase_journals_set_aside_by(record.index, entry->bot, turn.user);
   }
 
   void pass_events(const past_record& record) {
@@ -208,6 +208,13 @@ private:
     return out;
   }
 
+  void erase_journals_set_aside_by(log_index index, const permalink& bot, const permalink& user) {
+    const auto& numbers = work_.letters_of(bot, user).numbers;
+    if (const auto found = numbers.find(index); found != numbers.end())
+      for (const auto number : found->second)
+        erase_journal_of_letter(txn_, {bot, user, number});
+  }
+
   bool is_unread(std::span<const permalink> people, log_index index, std::uint16_t leaf) {
     return std::ranges::any_of(people, [&](const permalink& who) {
       work_.spend(4);
@@ -274,7 +281,7 @@ private:
     work_.spend(1);
     if ((turn.what != bot_turn::outcome::done || turn.letter) &&
         (read_conversation(txn_, bot, turn.user).attempts > 0 ||
-         work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) { return letter.index >= index; })))
+         work_.letters_of(bot, turn.user).has_letter_since(index)))
       return true;
     // Stored data: a state that was written at level 1 does not name its turn.
     if (turn.state && get<table::bot_states>(txn_, {bot, turn.user}) &&
@@ -282,9 +289,7 @@ private:
       return true;
     return std::ranges::any_of(turn.timers, [&](const bot_timer& timer) {
       return get<table::bot_timers>(txn_, {bot, timer.due, turn.user, timer.name.stored()}) ||
-             work_.has_letter(bot, turn.user, [&](const dead_letter_row& letter) {
-               return letter.cause.timer == timer.name && letter.cause.due == timer.due;
-             });
+             work_.letters_of(bot, turn.user).timers.contains({timer.name, timer.due});
     });
   }
 

@@ -95,7 +95,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     // A batch that a ban has overtaken is put off like this, too: its client keeps it, and hears of the ban when it is
     // closed.
     if (may && !plan.barred &&
-        (may->is_banned() || !may->used_up().empty() || (is_new && may->is_full(plan.recipient))))
+        (may->is_banned() || !may->used_up().empty() || (is_new && !may->used_up_at(plan.recipient).empty())))
       plan.barred = outcome_code::rate_limited;
     const auto n = message.header.n;
     const bool is_next = counts_ && !plan.barred && !plan.judge.stopped() && n == next(plan.judge.tail_n());

@@ -9,10 +9,12 @@
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bot_seals.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/failed_invocations.hpp"
 #include "storage/views/invocation_states.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/timers.hpp"
 
@@ -246,12 +248,11 @@ void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {
   }
   auto row = get<table::bots>(txn, {bot}).value_or(bot_row{});
   auto charter = read_charter(txn, bot);
-  for (const auto& letter : read_dead_letters(txn, bot, 0, row.dead_letters))
-    if (letter.row.user == user) {
-      wake_letter(txn, bot, charter, letter.number);
-      forget_letter(txn, bot, row, letter.number);
-      put<table::bots>(txn, {bot}, row);
-    }
+  for (const auto letter : find_letters_of(txn, {bot, user})) {
+    wake_letter(txn, bot, charter, letter);
+    forget_letter(txn, bot, row, letter);
+    put<table::bots>(txn, {bot}, row);
+  }
   write_charter(txn, bot, charter);
 }
 
@@ -340,6 +341,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     // A kill that arrived during this turn has relied on the timer that the turn has used up.
     if (has_spans && turn.cause.timer.is<timers::cancellation>() && read_invocation_status(txn, {bot, turn.user}).killed != 0)
       request_cancellation(txn, bot, turn.user);
+    cancel_for_erasure(txn, bot, turn);
     if (turn.what == bot_turn::outcome::done) {
       ++row.turns;
       if (number != 0)
@@ -347,6 +349,8 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     } else {
       ++row.failures;
     }
+    if (ending_of(turn) == invocation_end::failed)
+      add_failed_invocation(txn, index, bot);
     if (turn.makes_letter())
       number = write_letter(txn, index, now, bot, row, turn, attempts, std::move(payload));
     move_on(conversation, turn, number);

@@ -222,13 +222,12 @@ void erase_invocations_of(write_txn& txn, const permalink& bot, const permalink&
     erase<table::begun_turns>(txn, {bot, user});
 }
 
-void erase_journals_set_aside_by(write_txn& txn, const permalink& bot, const permalink& user, log_index index) {
-  for (const auto& [key, row] : rows_of<table::invocations>(txn, bot, user))
-    if (key.letter != 0 && find_dead_letter(txn, bot, key.letter).value_or(dead_letter_row{}).index == index) {
-      erase_journal(txn, key, row);
-      if (row.steps > 0) // a letter without a journal can still be retried, and must not repeat its effects
-        erase_checkpoints(txn, key, row.id);
-    }
+void erase_journal_of_letter(write_txn& txn, const invocation_key& key) {
+  // A letter without a journal can still be retried, and needs its checkpoints so that it repeats no effect.
+  if (const auto row = get<table::invocations>(txn, key); row && row->steps > 0) {
+    erase_journal(txn, key, *row);
+    erase_checkpoints(txn, key, row->id);
+  }
 }
 
 // Stored data: calls that wait in a log below level 3.

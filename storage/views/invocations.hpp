@@ -44,8 +44,8 @@ void write_invocation(write_txn& txn, const permalink& bot, const bot_turn& turn
 void erase_invocation(write_txn& txn, const invocation_key& key);
 /// All invocations of a conversation, with their journals.
 void erase_invocations_of(write_txn& txn, const permalink& bot, const permalink& user);
-/// Deletes the journals of this user's dead letters that the entry `index` has set aside. The letters remain.
-void erase_journals_set_aside_by(write_txn& txn, const permalink& bot, const permalink& user, log_index index);
+/// The letter remains.
+void erase_journal_of_letter(write_txn& txn, const invocation_key& key);
 
 /// When the feature level rises: pins every call that is waiting to the release that runs.
 void pin_waiting_calls(write_txn& txn);

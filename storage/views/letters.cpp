@@ -5,10 +5,13 @@
 #include "storage/views/erased.hpp"
 #include "storage/views/invocation_states.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/read.hpp"
 #include "storage/views/timers.hpp"
 
 namespace signet::storage {
 namespace {
+
+constexpr std::string_view erased_person = "erased person";
 
 std::uint64_t count_letters(const read_txn& txn, const bot_user_key& sender) {
   return get<table::letter_counts>(txn, sender).value_or(letter_count_row{}).letters;
@@ -127,7 +130,7 @@ std::uint64_t write_letter(write_txn& txn, log_index index, wall_ms now, const p
   }
   // The letters of an erased person are deleted. Stored data: logs below level 3.
   if (find_level(txn) >= level_of_journals && turn.cause.mail.answers && is_erased(txn, turn.user))
-    letter = {id_of_actor("erased person"),         index, now, 1, letter.cause, {},
+    letter = {id_of_actor(erased_person),           index, now, 1, letter.cause, {},
               std::string{answer_for_erased_error}, {},    {}};
   put<table::dead_letters>(txn, {bot, number}, letter);
   // Stored data: logs below level 4.
@@ -136,6 +139,42 @@ std::uint64_t write_letter(write_txn& txn, log_index index, wall_ms now, const p
   if (turn.letter)
     replace_terms(txn, bot, number, *turn.letter);
   return number;
+}
+
+void write_anonymous_report(write_txn& txn, log_index index, wall_ms now, const permalink& bot,
+                            std::string_view error) {
+  auto row = find_bot(txn, bot).value();
+  bot_turn turn;
+  turn.user = id_of_actor(erased_person);
+  turn.now = now;
+  turn.what = bot_turn::outcome::done;
+  turn.error = error;
+  turn.letter = {letter_kind::report, turn.user};
+  write_letter(txn, index, now, bot, row, turn, 0, {});
+  put<table::bots>(txn, {bot}, row);
+}
+
+std::vector<std::uint64_t> find_letters_of(const read_txn& txn, const bot_user_key& conversation) {
+  std::vector<std::uint64_t> out;
+  const auto& bot = conversation.bot;
+  // Stored data: below feature level 4, letters have no status.
+  if (find_level(txn) < level_of_spans) {
+    for (const auto& letter : read_dead_letters(txn, bot, 0, SIZE_MAX))
+      if (letter.row.user == conversation.user)
+        out.push_back(letter.number);
+    return out;
+  }
+  scan<table::invocation_states>(
+      txn, encode_key(invocation_key{bot, conversation.user, 1}),
+      [&, rows = txn.rows_so_far()](const invocation_key& key, const invocation_status&) {
+        const bool is_wanted = key.bot == bot && key.user == conversation.user;
+        // The retry of a letter whose person was erased has moved it to another conversation.
+        if (is_wanted && find_dead_letter(txn, bot, key.letter).value_or(dead_letter_row{}).user == key.user)
+          out.push_back(key.letter);
+        txn.forget_rows(rows);
+        return is_wanted;
+      });
+  return out;
 }
 
 void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint64_t number) {

@@ -17,6 +17,10 @@ std::optional<letter_terms_row> find_letter_terms(const read_txn& txn, const per
 /// `payload`: of the timer that is the cause.
 std::uint64_t write_letter(write_txn& txn, log_index index, wall_ms now, const permalink& bot, bot_row& row,
                            const bot_turn& turn, std::uint32_t attempts, bytes payload);
+/// A report that belongs to no conversation, for work that was erased with its person.
+void write_anonymous_report(write_txn& txn, log_index index, wall_ms now, const permalink& bot, std::string_view error);
+/// The numbers of the letters of one conversation, rising.
+std::vector<std::uint64_t> find_letters_of(const read_txn& txn, const bot_user_key& conversation);
 /// Deletes the letter with its cause and its journal, and tells nobody.
 void forget_letter(write_txn& txn, const permalink& bot, bot_row& row, std::uint64_t number);
 

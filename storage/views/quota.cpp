@@ -1,6 +1,7 @@
 #include "storage/views/quota.hpp"
 
 #include "storage/tables/deletion_tables.hpp"
+#include "storage/views/letters.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -55,7 +56,7 @@ traffic sent_today(const person_row& person, wall_ms now) {
 }
 
 allowance::allowance(const read_txn& txn, const permalink& author, wall_ms now)
-    : txn_{txn}, everybody_{read_roster_rules(txn).limits} {
+    : txn_{txn}, author_{author}, everybody_{read_roster_rules(txn).limits} {
   const auto person = read_person(txn, author);
   limits_ = quotas_in_force(person.limits, everybody_);
   today_ = sent_today(person, now);
@@ -73,9 +74,11 @@ void allowance::spend(std::size_t body_bytes) {
   today_.size_bytes += body_bytes;
 }
 
-bool allowance::is_full(const permalink& recipient) const {
+std::string_view allowance::used_up_at(const permalink& recipient) const {
+  if (has_too_many_letters(txn_, recipient, author_))
+    return dead_letters_quota;
   const auto person = read_person(txn_, recipient);
-  return person.waiting_bytes >= quotas_in_force(person.limits, everybody_).inbox_bytes;
+  return person.waiting_bytes >= quotas_in_force(person.limits, everybody_).inbox_bytes ? "inbox_bytes" : "";
 }
 
 void count_sent(write_txn& txn, const permalink& author, wall_ms now, traffic what) {

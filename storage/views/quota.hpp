@@ -13,6 +13,8 @@ namespace signet::storage {
 
 /// Apply goes by them: other numbers need another level.
 inline constexpr quotas built_in_quotas{500'000, 256ULL << 20, 1ULL << 30};
+/// The name of the quota of dead letters that one sender has caused at one bot (letters.hpp). It cannot be configured.
+inline constexpr std::string_view dead_letters_quota = "dead_letters";
 inline constexpr std::uint64_t day_ms = 86'400'000;
 
 /// Of `own`, else of `everybody`, else built in.
@@ -27,10 +29,12 @@ public:
   /// The name of the quota of the day that is used up; empty: none is.
   std::string_view used_up() const;
   void spend(std::size_t body_bytes);
-  bool is_full(const permalink& recipient) const;
+  /// The name of the quota that refuses messages to this recipient; empty: none does.
+  std::string_view used_up_at(const permalink& recipient) const;
 
 private:
   const read_txn& txn_;
+  permalink author_;
   quotas everybody_, limits_;
   traffic today_;
   bool banned_ = false;

@@ -1,6 +1,7 @@
 #include "storage/views/roster.hpp"
 
 #include "storage/views/erased.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::storage {
@@ -42,7 +43,7 @@ ec change_person(write_txn& txn, const roster_change& what) {
     return ec::malformed;
   if (find_bot(txn, what.who))
     return ec::not_authorized;
-  if (is_erased(txn, what.who))
+  if (is_erased(txn, what.who) || is_being_erased(txn, what.who))
     return ec::unknown_identity;
   auto person = read_person(txn, what.who);
   if (what.what == kind::add)

@@ -6,6 +6,7 @@
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "actors/bots/scheduler/erasure_turns.hpp"
 #include "actors/bots/scheduler/key_ids.hpp"
 #include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
@@ -110,6 +111,12 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   begin_span(context_, queue_, where, what);
   if (!is_admitted)
     return decline_retry(context_, queue_, std::move(turn));
+  if (is_skipped_for_erasure(context_, where, what)) {
+    turn.marks = {};
+    turn.outside.clear();
+    turn.seed = seed_without_handler;
+    return queue_.end_turn(std::move(turn), {});
+  }
   if (serve_client(context_, queue_, what))
     return;
   using enum bots::turn_start::kind;

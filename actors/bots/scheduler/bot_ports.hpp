@@ -51,6 +51,8 @@ struct cause_content {
   std::string callback{};
   storage::invocation_phase letter{};  ///< of the dead letter that is tried again
   bool is_forced = false;              ///< a cancellation that also ends a shielded wait
+  bool is_from_erasure = false;        ///< a cancellation that a pending erasure has set
+  bool is_user_being_erased = false;
 };
 
 struct run_bot_turn;
@@ -111,6 +113,10 @@ public:
   virtual std::optional<bot_standing> bot_named(const std::string& name) = 0;
   virtual bot_party party(const permalink& bot, const permalink& user) = 0;
   virtual bool is_erased(const permalink& user) = 0;
+  /// Whether a pending erasure has cancelled the invocation that is suspended in this conversation.
+  virtual bool is_cancelled_by_erasure(const permalink& user) = 0;
+  /// See the function of this name in erasure_turns.hpp.
+  virtual bool is_cancelled_through_caller(const open_call& call) = 0;
   /// Whether this client may send that type to that actor: see check_client_access.
   virtual status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) = 0;
   /// See storage::read_mailbox.

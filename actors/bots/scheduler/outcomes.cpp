@@ -4,6 +4,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "actors/bots/scheduler/erasure_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "invocation_rules.hpp"
 #include "messages/util/hooks.hpp"
@@ -20,6 +21,8 @@ constexpr std::string_view refused_callback_error =
     "valid again";
 constexpr std::string_view replaced_dialogue_error = "a new question has replaced a dialogue that had run calls, steps "
                                                      "or effects, so the rest of that handler did not run";
+constexpr std::string_view abandoned_for_erasure_error =
+    "the erasure of a person has cancelled this handler, and it did not compensate";
 constexpr std::string_view advice_for_report = "; check what it has done, then drop this letter";
 
 bool has_outcomes(scheduler_context& context) { return context.reads.level() >= storage::level_of_outcomes; }
@@ -141,6 +144,12 @@ void settle_ending(scheduler_context& context, const loaded_conversation& where,
     return;
   }
   turn.marks.ended = end_of(result);
+  if (is_abandoned_for_erasure(context, inputs, turn)) {
+    turn.marks.ended = invocation_end::failed;
+    add_letter(context, letter_kind::report, {}, turn);
+    turn.error = std::string{abandoned_for_erasure_error}.append(advice_for_report);
+    return report_letter(context, where, turn);
+  }
   if (!result.ending || is_heard(context, inputs, *result.ending) || SIGNET_BUG("FAILURE_UNLISTED"))
     return;
   const auto& ending = *result.ending;

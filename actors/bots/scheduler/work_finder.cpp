@@ -24,6 +24,14 @@ bool suspends_for_erased_person(bot_reads& reads, const bot_turn& turn) {
          });
 }
 
+/// Then apply may have set a cancellation: see storage::cancel_for_erasure.
+bool is_cancelled_for_erasure(bot_reads& reads, const bot_turn& turn) {
+  const auto wait = turn.span ? turn.span->wait : invocation_state::none;
+  const bool may_be_idle = wait == invocation_state::sleeping || wait == invocation_state::waiting ||
+                           (turn.marks.resumes && turn.marks.journal == journal_change::ends);
+  return (may_be_idle || turn.cause.timer.is<timers::cancellation>()) && reads.is_cancelled_by_erasure(turn.user);
+}
+
 } // namespace
 
 void work_finder::start() {
@@ -71,7 +79,8 @@ void work_finder::follow(const bot_turn& turn) {
   }
   const bool has_outlived_kill = turn.cause.timer.is<timers::cancellation>() &&
                                  context_.reads.party(context_.standing.id, turn.user).status.killed != 0;
-  if (has_outlived_kill || suspends_for_erased_person(context_.reads, turn)) {
+  if (has_outlived_kill || suspends_for_erased_person(context_.reads, turn) ||
+      is_cancelled_for_erasure(context_.reads, turn)) {
     has_timers_ = true;
     timers_read_.reset();
   }

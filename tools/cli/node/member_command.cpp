@@ -94,10 +94,11 @@ struct member_run {
           std::cout << fmt::format(columns, each.who, each.sent_messages, size_text(each.sent_bytes),
                                    each.today_messages, size_text(each.today_bytes), each.inbox_messages,
                                    size_text(each.inbox_bytes), size_text(each.waiting_bytes),
-                                   each.bot      ? "bot " + harmless(*each.bot)
-                                   : each.erased ? "erased"
-                                   : each.banned ? "banned"
-                                                 : "")
+                                   each.bot       ? "bot " + harmless(*each.bot)
+                                   : each.erased  ? "erased"
+                                   : each.erasing ? "erasing"
+                                   : each.banned  ? "banned"
+                                                  : "")
                     << "\n";
       request.after = page->back().who;
     }

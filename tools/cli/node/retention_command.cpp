@@ -24,6 +24,8 @@ struct retention_flags {
   bool yes = false;
 };
 
+constexpr const char* continues_in_background = "; the erasure is recorded in the log and continues in the background";
+
 constexpr std::array<const char*, ttl_fields.size()> ttl_meanings{
     "TTL of a message after every device of its recipient has acknowledged it",
     "TTL of an unacknowledged message, counted from when it was accepted",
@@ -55,6 +57,31 @@ std::optional<std::string> wait_for_object_deletion(const std::string& data) {
     if (std::chrono::steady_clock::now() >= deadline)
       return "the leader has not deleted them yet";
   }
+}
+
+/// Returns when the deletion has begun, which is after the person's invocations have compensated.
+auto request_erasure(const std::string& data, const permalink& who) {
+  const auto request = [&] { return ask_node(data, admin::retention::erase, {.who = who.hex()}); };
+  auto first = request();
+  if (!first)
+    return first;
+  auto said = read_answer<admin::retention::state>(first->raw);
+  for (int polls = 0; said; ++polls) {
+    const auto pending = std::ranges::find(said->pending_erasures, who.hex(), &admin::retention::pending_erasure::who);
+    if (pending == said->pending_erasures.end())
+      return polls == 0 ? first : request();
+    if (polls % 50 == 5)
+      std::cerr << fmt::format("signet: the person is banned, and their work in bots is cancelled. Their data is "
+                               "deleted when {}, or in {} s. The erasure continues if you interrupt this command\n",
+                               pending->invocations == 0 ? "their mail has been handled"
+                               : pending->invocations == 1
+                                   ? "1 invocation has ended"
+                                   : std::to_string(pending->invocations) + " invocations have ended",
+                               pending->seconds_left);
+    std::this_thread::sleep_for(std::chrono::milliseconds{200});
+    said = ask_node(data, admin::retention::show);
+  }
+  return decltype(first){fail(said.error(), said.error().context + continues_in_background)};
 }
 
 struct retention_run {
@@ -110,7 +137,7 @@ struct retention_run {
 
   status erase() const {
     const auto erased = home::find(common.home).resolve(flags.who).and_then([&](const permalink& who) {
-      return ask_node(flags.data, admin::retention::erase, {.who = who.hex()});
+      return request_erasure(flags.data, who);
     });
     if (!erased)
       return tl::make_unexpected(erased.error());
@@ -127,8 +154,7 @@ struct retention_run {
       said = ask_node(flags.data, admin::retention::show);
     }
     if (!said)
-      return fail(said.error(),
-                  said.error().context + "; the erasure is recorded in the log and continues in the background");
+      return fail(said.error(), said.error().context + continues_in_background);
     const auto delay = wait_for_object_deletion(flags.data);
     if (delay) {
       const admin::advice left{"deleted files may remain in the bucket: " + *delay,

@@ -1,7 +1,6 @@
 #include "tools/cli/world/people.hpp"
 
 #include "actors/requests/client_access.hpp"
-#include "storage/retention/steps.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/read.hpp"
 
@@ -134,10 +133,7 @@ void person::erase() {
   inboxes_.clear();
   node_.must_append(retention_entry({.what = retention_command::kind::person, .node = "test", .who = id()}),
                     "the erasure");
-  const retention_command step{
-      .what = retention_command::kind::step, .place = storage::step_budget, .until = node_.now()};
-  while (storage::is_step_due(node_.log.txn(), step.until))
-    node_.must_append(retention_entry(step), "the erasure");
+  node_.finish_erasures();
 }
 
 std::deque<json>& person::inbox(const hosted_bot& from) {

@@ -4,8 +4,10 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/fanout/news.hpp"
 #include "signet/turn_json.hpp"
+#include "storage/retention/steps.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet::world {
@@ -122,10 +124,24 @@ entry_result simulated_node::must_append(bytes entry, std::string_view subject) 
   throw failure{std::string{subject} + " was refused: " + std::string{reason}};
 }
 
-void simulated_node::carry_out(hosted_bot& bot, const propose_for_bot& order) {
-  bot.events.emplace_back(bot_answered{order.number, append(*order.entry)});
+void simulated_node::note_letters(hosted_bot& bot) {
   for (const auto newest = storage::find_bot(log.txn(), bot.id()).value().letters; bot.letters < newest;)
     letters_.push_back({&bot, ++bot.letters});
+}
+
+void simulated_node::finish_erasures() {
+  while (const auto who = storage::find_due_erasure(log.txn(), now_))
+    must_append(retention_entry({.what = retention_command::kind::person, .who = *who}), "the erasure");
+  const retention_command step{.what = retention_command::kind::step, .place = storage::step_budget, .until = now_};
+  while (storage::is_step_due(log.txn(), step.until))
+    must_append(retention_entry(step), "the erasure");
+  for (auto& bot : bots_)
+    note_letters(bot);
+}
+
+void simulated_node::carry_out(hosted_bot& bot, const propose_for_bot& order) {
+  bot.events.emplace_back(bot_answered{order.number, append(*order.entry)});
+  note_letters(bot);
   if (seal_at_ == never && storage::waits_for_tree_head(log.txn(), bot.id()))
     seal_at_ = steady_ms{value(now_) + sealed_after_ms};
 }
@@ -212,7 +228,13 @@ void simulated_node::run_due_work() {
 }
 
 bool simulated_node::move_to_next_event(steady_ms until) {
+  if (storage::find_due_erasure(log.txn(), now_)) {
+    finish_erasures();
+    return true;
+  }
   auto next = seal_at_;
+  for (const auto& each : storage::read_pending_erasures(log.txn()))
+    next = std::min(next, steady_ms{value(each.deadline)});
   log.committed();
   for (const auto& bot : bots_)
     next = std::min(next, next_event_of(bot, now_));

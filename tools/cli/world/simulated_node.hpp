@@ -57,6 +57,9 @@ public:
   /// Throws failure, with this subject, if the entry is refused.
   entry_result must_append(bytes entry, std::string_view subject);
 
+  /// Deletes the data of erased people, except while their invocations may still compensate.
+  void finish_erasures();
+
   /// Runs what is due. The clock moves only as far as retries with a number of attempts need.
   void settle();
   void advance(std::uint64_t ms);
@@ -103,6 +106,7 @@ private:
   void feed_events();
   void feed_events(hosted_bot& bot);
   void sign_tree_head();
+  void note_letters(hosted_bot& bot);
 
   job take_next_job();
   /// False: the node is to crash, and has not seen the outcome.

@@ -1,0 +1,77 @@
+#include "actors/bots/scheduler/erasure_turns.hpp"
+
+#include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/callers.hpp"
+#include "actors/bots/scheduler/client_requests.hpp"
+#include "storage/views/actors.hpp"
+#include "storage/views/read.hpp"
+
+namespace signet {
+namespace {
+
+/// A cycle of calls between bots is found only when its deadlines expire.
+constexpr int callers_followed_max = 64;
+
+/// The call that has started the suspended invocation of the actor that has made `call`.
+std::optional<open_call> find_call_above(const storage::read_txn& txn, const open_call& call, std::uint64_t id) {
+  const auto origin = find_stored_origin(id, [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(txn, {call.bot, call.actor, from}, visit);
+  });
+  if (!origin || origin->mail.kind != bots::mail_kind::call)
+    return std::nullopt;
+  open_call out{call.bot, id_of_actor(origin->mail.actor), origin->mail.call};
+  for (const auto& each : origin->mail.bot.empty() ? decltype(storage::read_bots(txn)){} : storage::read_bots(txn))
+    if (each.row.name == origin->mail.bot)
+      out.bot = each.bot;
+  return out;
+}
+
+/// Mail and the timers of the node continue work that has begun.
+bool is_new_input(const bot_cause& cause) {
+  return cause.letter == 0 && cause.what != bot_cause::kind::mail && cause.timer.is<timers::of_program>();
+}
+
+bool does_nothing(const bot_turn& turn) {
+  const auto is_of_node = [](const bot_timer& timer) { return timer.name.is_of_node(); };
+  return !turn.state && !has_acted_outside(turn) && std::ranges::all_of(turn.timers, is_of_node) &&
+         std::ranges::all_of(turn.rows, is_key_of_node, &bot_row_change::key) &&
+         std::ranges::all_of(turn.mail, &mail_head::answers, &bot_mail::head); // a cancellation travels as an answer
+}
+
+} // namespace
+
+bool is_cancelled_through_caller(const storage::read_txn& txn, open_call call) {
+  for (int i = 0; i < callers_followed_max && !is_call_of_client(call.number) && is_call_awaited(txn, call); ++i) {
+    const auto caller = storage::read_open_work(txn, call.bot, call.actor).suspended.value();
+    if (caller.is_cancelled_by_erasure || caller.is_shielded)
+      return true;
+    const auto above = find_call_above(txn, call, caller.id);
+    if (!above)
+      break;
+    call = *above;
+  }
+  return false;
+}
+
+bool is_skipped_for_erasure(scheduler_context& context, const loaded_conversation& where,
+                            const turn_in_progress& what) {
+  const auto& inputs = *what.inputs;
+  if (where.is_bound()) // a turn that has begun or has failed before is not interrupted
+    return false;
+  if (inputs.content.is_user_being_erased && is_new_input(what.turn.cause))
+    return true;
+  if (!inputs.content.is_from_erasure || !what.turn.marks.resumes || what.turn.cause.letter != 0 ||
+      where.party.status.killed != 0)
+    return false;
+  const auto caller = find_caller(inputs);
+  return (inputs.journal.origin && inputs.journal.origin->was_cancelled) ||
+         (caller && context.reads.is_cancelled_through_caller(open_call_of(context, *caller)));
+}
+
+bool is_abandoned_for_erasure(scheduler_context& context, const turn_inputs& inputs, const bot_turn& turn) {
+  const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
+  return came != nullptr && came->cancels && turn.marks.resumes && turn.cause.letter == 0 &&
+         inputs.invocation->pinned && does_nothing(turn) && context.reads.is_cancelled_by_erasure(turn.user);
+}
+
+} // namespace signet
