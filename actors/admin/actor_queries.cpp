@@ -14,7 +14,7 @@
 namespace signet {
 namespace {
 
-constexpr std::size_t actors_per_page = 1'000, mail_counted_max = 1'000, rows_per_page = 20, tables_shown_max = 100;
+constexpr std::size_t actors_per_page = 1'000, rows_per_page = 20, tables_shown_max = 100;
 constexpr std::size_t settings_bytes_max = 64UL * 1024;
 
 std::optional<std::string> grant_of_host(const std::string& host) {
@@ -87,6 +87,8 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
     into.actor = party.actor;
     into.waiting = storage::read_mailbox(txn, bot, actor, {}, mail_counted_max).size();
   }
+  if (into.waiting >= mail_counted_max)
+    into.truncated.emplace_back("waiting");
   const auto awaited = party.awaited.value_or(blocking_wait{});
   if (into.invocation)
     into.invocation->signals.assign(awaited.signals.types.begin(), awaited.signals.types.end());
@@ -97,7 +99,7 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
       into.invocation->callees.push_back(callee);
   }
   std::optional<std::string> next = "";
-  for (std::size_t tables = 0; next && tables < tables_shown_max; ++tables)
+  for (std::size_t tables = 0; next && tables <= tables_shown_max; ++tables)
     storage::scan_actor_rows(txn, {bot, actor, *std::exchange(next, std::nullopt)}, [&](const bot_row_change& row) {
       if (is_key_of_node(row.key))
         return true;
@@ -105,6 +107,10 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
       next = row.key.substr(0, row.key.find('/')) + '0'; // follows the slash
       return false;
     });
+  if (into.tables.size() > tables_shown_max) {
+    into.tables.pop_back();
+    into.truncated.emplace_back("tables");
+  }
   if (table.empty())
     return;
   auto& rows = into.rows.emplace();
@@ -112,10 +118,14 @@ void show_actor(const storage::read_txn& txn, const permalink& bot, const permal
   storage::scan_actor_rows(txn, {bot, actor, from.substr(0, actor_text_bytes_max)}, [&](const bot_row_change& row) {
     if (!row.key.starts_with(table + "/"))
       return false;
+    if (rows.size() == rows_per_page) {
+      into.truncated.emplace_back("rows");
+      return false;
+    }
     rows.push_back({.key = row.key.substr(table.size() + 1), .state = show_state(row.value.data, row.value.json)});
     if (!row.about.is_zero())
       rows.back().about = row.about.hex();
-    return rows.size() < rows_per_page;
+    return true;
   });
 }
 

@@ -9,6 +9,9 @@ namespace signet {
 
 class query_service_handle;
 
+/// Of the messages or mail that wait for one actor.
+inline constexpr std::size_t mail_counted_max = 1'000;
+
 /// Some of the actors behind `after`, in no order that means anything.
 admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind,
                                     const permalink& after);

@@ -1,6 +1,7 @@
 // The overview of each bot in the status of a node.
 #include "actors/admin/bots_route.hpp"
 #include "actors/bots/bot_runner.hpp"
+#include "storage/views/failed_invocations.hpp"
 #include "storage/views/read.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -28,6 +29,7 @@ std::vector<admin::bot_overview> bots_route::overview() const {
                      .turns = row.turns,
                      .failures = row.failures,
                      .dead_letters = row.dead_letters,
+                     .failed_invocations = storage::count_failed_invocations(txn, bot),
                      .users_waiting = storage::read_users_waiting(txn, bot, {}, users_waiting_shown_max).size()});
     }
   }

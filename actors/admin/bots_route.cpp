@@ -1,6 +1,7 @@
 #include "actors/admin/bots_route.hpp"
 
 #include "actors/admin/actor_queries.hpp"
+#include "actors/admin/invocation_contents.hpp"
 #include "actors/admin/invocation_queries.hpp"
 #include "actors/admin/letter_orders.hpp"
 #include "actors/admin/program_uploads.hpp"
@@ -19,6 +20,7 @@
 #include "storage/views/actors.hpp"
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/failed_invocations.hpp"
 #include "storage/views/invocations.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
@@ -86,6 +88,7 @@ public:
         .on(api::tail, &answering::tail, this)
         .on(api::conversation, &answering::conversation, this)
         .on(api::dead_letters, &answering::dead_letters, this)
+        .on(api::contents, &answering::contents, this)
         .on(api::program, &answering::program_part_now, this)
         .on(api::actors, &answering::actors, this)
         .on(api::settings, [&](const auto&) { return show_settings(storage::read_settings(txn_, who_)); })
@@ -132,7 +135,8 @@ private:
                          .turns = row.turns,
                          .failures = row.failures,
                          .dead_letters = row.dead_letters,
-                         .letters_dropped = charter.letters_dropped};
+                         .letters_dropped = charter.letters_dropped,
+                         .failed_invocations = storage::count_failed_invocations(txn_, who)};
     if (auto release = storage::find_release(txn_, who, row.release))
       out.deployed = describe(*release);
     if (auto said = ask_runner(row.name, status_asked{}))
@@ -195,7 +199,7 @@ private:
     const auto user = id<permalink>(asked.user);
     const auto row = storage::read_conversation(txn_, who_, user);
     const auto memory = storage::find_bot_memory(txn_, who_, user);
-    const auto waiting = storage::read_bot_queue(txn_, who_, user, row.handled, 1'000);
+    const auto waiting = storage::read_bot_queue(txn_, who_, user, row.handled, mail_counted_max);
     api::conversation_state out{.user = user.hex(),
                                 .status = std::string{storage::name(row.status)},
                                 .turn = row.turn,
@@ -207,7 +211,7 @@ private:
       out.state = show_state(memory->data, memory->json);
     if (const auto* within = memory && !memory->json ? find_trusted() : nullptr)
       out.shown = raw_json{within->show_state(memory->data)};
-    out.timers = show_timers(txn_, who_, user);
+    add_timers(txn_, who_, user, out);
     show_invocation(txn_, who_, user, out);
     out.node = node_of_actor(user, ready_nodes());
     show_actor(txn_, who_, user, asked.table, asked.after, out);
@@ -234,15 +238,16 @@ private:
                      .error = each.row.error,
                      .trace = each.row.trace});
       show_progress_of_letter(txn_, who_, each, out.back());
-      const auto retry_error = find_retry_error(*route_.store, who_, each);
-      out.back().can_retry = !retry_error;
-      if (retry_error != each.row.error)
-        out.back().retry_error = retry_error;
-      out.back().caller_waits = find_caller_state(txn_, who_, each) == caller_state::waits;
-      if (!retry_error)
-        out.back().needs_force = find_need_for_force(*route_.store, who_, each);
+      out.back().choices = find_letter_choices(*route_.store, who_, each);
+      out.back().cause_text = describe_cause_of_letter(txn_, who_, each);
     }
     return out;
+  }
+
+  result<api::invocation_contents> contents(const admin::invocations::show_request& asked) {
+    return find_last_turn(txn_, who_, asked.record).map([&](const last_turn& last) {
+      return read_invocation_contents(txn_, who_, last);
+    });
   }
 
   // -- orders

@@ -1,6 +1,7 @@
 #include "actors/admin/invocation_details.hpp"
 
 #include "actor_rules.hpp"
+#include "actors/admin/awaited_letters.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/tracing/failures.hpp"
 #include "invocation_rules.hpp"
@@ -59,6 +60,7 @@ void add_awaited(const storage::read_txn& txn, const storage::invocation_key& ke
   for (const auto& type : party.awaited->signals.types)
     to.waits_for.push_back("signal " + type);
   add_awaited_steps(txn, key, party, to);
+  add_awaited_letters(txn, key, party, to);
   if (const auto count = to.waits_for.size(); count > awaited_shown_max) {
     to.waits_for.resize(awaited_shown_max);
     to.waits_for.push_back(std::to_string(count - awaited_shown_max) + " more");
@@ -72,7 +74,7 @@ void add_failed_attempt(const storage::past_record& record, const permalink& use
         to.last_failure = describe_bot_failure(turn.error, turn.trace);
 }
 
-std::string journal_event_of(const bots::turn_cause& cause, bool is_first) {
+std::string journal_event_of(const bots::turn_cause& cause, bool is_first, const std::string& step_name) {
   if (const auto* message = std::get_if<bots::message_arrived>(&cause))
     return "message " + message->type;
   if (const auto* timer = std::get_if<bots::timer_fired>(&cause))
@@ -80,18 +82,23 @@ std::string journal_event_of(const bots::turn_cause& cause, bool is_first) {
   const auto* mail = std::get_if<bots::actor_mail>(&cause);
   if (mail == nullptr)
     return std::holds_alternative<bots::message_sealed>(cause) ? "seal" : "change of presence";
-  if (mail->cancels)
-    return "cancellation";
-  if (mail->actor == bots::signal_sender)
-    return "signal " + mail->type;
-  if (mail->actor.starts_with(bots::step_sender))
-    return mail->kind == bots::mail_kind::answer ? "result of a step" : "failure of a step";
-  constexpr std::array kinds{"tell ", "call ", "answer", "refusal"};
-  return kinds.at(static_cast<std::size_t>(mail->kind)) + (mail->answers() ? "" : mail->type) + " from " +
-         (mail->bot.empty() ? "" : mail->bot + "/") + readable_key(mail->actor);
+  if (mail->actor.starts_with(bots::step_sender) && !mail->cancels)
+    return (mail->kind == bots::mail_kind::answer ? "result of " : "failure of ") +
+           (step_name.empty() ? "a step" : "step " + step_name);
+  return describe_mail(*mail);
 }
 
 } // namespace
+
+std::string describe_mail(const bots::actor_mail& mail) {
+  if (mail.cancels)
+    return "cancellation";
+  if (mail.actor == bots::signal_sender)
+    return "signal " + mail.type;
+  constexpr std::array kinds{"tell", "call", "answer", "refusal"};
+  return kinds.at(static_cast<std::size_t>(mail.kind)) + (mail.answers() || mail.type.empty() ? "" : " " + mail.type) +
+         " from " + (mail.bot.empty() ? "" : mail.bot + "/") + readable_key(mail.actor);
+}
 
 std::string shown_actor_name(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
   return readable_key(name_as_actor(storage::find_actor_name(txn, bot, user), user));
@@ -155,7 +162,12 @@ void add_journal_events(const storage::read_txn& txn, const storage::invocation_
   for (const auto read = load_journal(owner, *invocation, rows_of_actor(txn, key), first);
        const auto& step : read.steps) {
     const auto request = bots::read_request(step.request);
-    to.journal.push_back({value(request.now), journal_event_of(request.cause, first == 0 && to.journal.empty())});
+    const auto position = first + to.journal.size();
+    // An entry names the step that it awaits only if the turn has kept the wait of the previous step.
+    const auto before =
+        position == 0 ? std::nullopt : find_journal_entry(invocation->id, position - 1, rows_of_actor(txn, key));
+    to.journal.push_back(
+        {value(request.now), journal_event_of(request.cause, position == 0, before ? before->step_name : "")});
     for (const auto& each : request.outside)
       if (bots::is_external(each.name))
         to.journal.back().effects.push_back(each.name);

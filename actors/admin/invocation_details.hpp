@@ -2,6 +2,7 @@
 // Describes one invocation from the tables and the log.
 
 #include "messages/admin/invocations.hpp"
+#include "signet/turn.hpp"
 #include "storage/views/invocation_states.hpp"
 
 namespace signet {
@@ -14,6 +15,8 @@ std::optional<admin::invocations::entry> describe_invocation(const storage::read
                                                              const storage::invocation_key& key);
 void add_journal_events(const storage::read_txn& txn, const storage::invocation_key& key,
                         admin::invocations::details& to);
+/// Such as "call Pay from order/7".
+std::string describe_mail(const bots::actor_mail& mail);
 std::string shown_actor_name(const storage::read_txn& txn, const permalink& bot, const permalink& user);
 
 } // namespace signet

@@ -31,7 +31,8 @@ result<invocation_state> parse_invocation_state(const std::string& text) {
     if (name(each) == text)
       return each;
   if (!text.empty())
-    return fail(ec::configuration, "the state must be running, calling, sleeping, waiting, retrying or dead");
+    return fail(ec::configuration, "the state must be running, calling, sleeping, waiting, retrying or dead, or else "
+                                   "done, refused, cancelled or failed");
   return none;
 }
 

@@ -1,8 +1,10 @@
 #include "actors/admin/invocations_route.hpp"
 
 #include "actors/admin/actor_queries.hpp"
+#include "actors/admin/finished_invocations.hpp"
 #include "actors/admin/invocation_details.hpp"
 #include "actors/admin/invocation_list.hpp"
+#include "actors/admin/letter_orders.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/tracing/trace_search.hpp"
 #include "actors/tracing/trace_tree.hpp"
@@ -24,26 +26,32 @@ result<permalink> find_deployed_bot(const storage::read_txn& txn, const std::str
 result<admin::invocations::page> answer_invocation_list(const storage::read_txn& txn, wall_ms now,
                                                         const admin::invocations::list_request& asked) {
   return (asked.bot.empty() ? permalink{} : find_deployed_bot(txn, asked.bot)).and_then([&](const permalink& bot) {
-    return list_invocations(txn, bot, asked, now);
+    const auto ending = parse_ending(asked.state);
+    return ending ? list_finished_invocations(txn, bot, *ending, asked, now) : list_invocations(txn, bot, asked, now);
   });
 }
 
-result<admin::invocations::details> answer_invocation(const storage::read_txn& txn, wall_ms now,
-                                                      const admin::invocations::show_request& asked) {
+result<admin::invocations::details> answer_invocation(const storage::environment& store, const storage::read_txn& txn,
+                                                      wall_ms now, const admin::invocations::show_request& asked) {
   const auto bot = find_deployed_bot(txn, asked.bot);
   if (!bot)
     return tl::make_unexpected(bot.error());
+  if (!asked.record.empty())
+    return find_last_turn(txn, *bot, asked.record).map([&](const last_turn& last) {
+      return admin::invocations::details{value(now), describe_finished_invocation(txn, *bot, last)};
+    });
   const auto letter = storage::find_dead_letter(txn, *bot, asked.letter);
   const storage::invocation_key key{*bot, letter ? letter->user : id_of_actor(encoded_key(asked.actor)), asked.letter};
   const auto entry = describe_invocation(txn, key);
   if (!entry)
-    return fail(ec::not_found,
-                (asked.letter != 0
-                     ? "there is no dead letter " + std::to_string(asked.letter)
-                     : asked.actor + " has no invocation in progress, and a dead one is shown with --letter") +
-                    "; to list invocations and dead letters, run: signet invocation list " + asked.bot);
+    return fail(ec::not_found, (asked.letter != 0 ? "there is no dead letter " + std::to_string(asked.letter)
+                                                  : asked.actor + " has no invocation in progress, and a dead one is "
+                                                                  "shown with --letter, a finished one with --record") +
+                                   "; to list invocations and dead letters, run: signet invocation list " + asked.bot);
   admin::invocations::details out{value(now), *entry};
   add_journal_events(txn, key, out);
+  if (letter)
+    out.choices = find_letter_choices(store, *bot, {asked.letter, *letter});
   return out;
 }
 
@@ -65,7 +73,7 @@ result<std::string> handle_invocations(const running_node& at, const std::string
   const auto txn = at.store.read();
   return admin::dispatcher{body}
       .on(admin::invocations::list, answer_invocation_list, txn, at.clock.wall())
-      .on(admin::invocations::show, answer_invocation, txn, at.clock.wall())
+      .on(admin::invocations::show, answer_invocation, at.store, txn, at.clock.wall())
       .on(admin::invocations::actors, answer_actor_search, txn)
       .on(admin::invocations::search_trace, search_trace, txn)
       .on(admin::invocations::show_trace, build_trace_tree, txn)

@@ -1,9 +1,12 @@
 #include "actors/admin/letter_orders.hpp"
 
+#include "actors/admin/invocation_details.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/bots/records/step_timers.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/stored_bot.hpp"
+#include "actors/tracing/traced_turns.hpp"
 #include "invocation_rules.hpp"
 #include "messages/util/hooks.hpp"
 #include "storage/views/actors.hpp"
@@ -145,6 +148,43 @@ std::optional<std::string> find_need_for_force(const storage::environment& store
                           ? "drop it with signet bot drop " + name + " " + number
                           : "let it compensate with signet bot cancel " + name + " --letter " + number;
   return "its caller has moved on, and may have undone this call; " + advice + ", or run it anyway with --force";
+}
+
+admin::invocations::letter_choices find_letter_choices(const storage::environment& store, const permalink& bot,
+                                                       const storage::dead_letter_found& letter) {
+  constexpr std::array kinds{"turn", "uncaught", "step", "report"};
+  const auto retry_error = find_retry_error(store, bot, letter);
+  const auto needs_force = retry_error ? std::nullopt : find_need_for_force(store, bot, letter);
+  const auto txn = store.read();
+  return {.kind = kinds.at(static_cast<std::size_t>(terms_or_default(txn, bot, letter.number).what)),
+          .can_retry = !retry_error,
+          .retry_error = retry_error == letter.row.error ? std::nullopt : retry_error,
+          .caller_waits = find_caller_state(txn, bot, letter) == caller_state::waits,
+          .needs_force = needs_force,
+          .can_cancel = !retry_error && !find_cancel_error(txn, bot, letter)};
+}
+
+std::string describe_cause_of_letter(const storage::read_txn& txn, const permalink& bot,
+                                     const storage::dead_letter_found& letter) {
+  const auto& cause = letter.row.cause;
+  switch (cause.what) {
+    case bot_cause::kind::message: return value(cause.position) == 0 ? "" : "message " + to_string(cause.position);
+    case bot_cause::kind::sealed: return "seal";
+    case bot_cause::kind::online:
+    case bot_cause::kind::offline: return "change of presence";
+    case bot_cause::kind::timer: break;
+    case bot_cause::kind::mail: {
+      const auto mail = storage::get<storage::table::mail>(txn, {bot, cause.mail});
+      return mail ? describe_mail(arrived_mail(txn, {bot, cause.mail}, *mail, decode_mail(mail->content))) : "mail";
+    }
+  }
+  if (!cause.timer.is<timers::step_attempt>())
+    return label_of_timer(cause.timer);
+  const auto waiting = storage::read_open_work(txn, bot, letter.row.user).suspended;
+  const auto note = waiting && is_step_awaited(txn, bot, letter.row)
+                        ? find_note_of_awaited_step(cause.timer, *waiting, rows_of_letter(txn, bot, letter))
+                        : step_note{};
+  return note.name.empty() ? "step" : "step " + note.name;
 }
 
 result<std::vector<bot_order_given>> plan_retry(const release_check& with, const storage::dead_letter_found& letter,

@@ -2,6 +2,7 @@
 // What an operator can do with a dead letter, and the orders that do it.
 
 #include "actors/admin/release_check.hpp"
+#include "messages/admin/invocations.hpp"
 #include "messages/entries/entries.hpp"
 
 namespace signet {
@@ -21,6 +22,12 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
 /// Why only a forced retry runs it. Nothing: a plain one does.
 std::optional<std::string> find_need_for_force(const storage::environment& store, const permalink& bot,
                                                const storage::dead_letter_found& letter);
+
+admin::invocations::letter_choices find_letter_choices(const storage::environment& store, const permalink& bot,
+                                                       const storage::dead_letter_found& letter);
+/// In words, and without contents. It is empty for a report.
+std::string describe_cause_of_letter(const storage::read_txn& txn, const permalink& bot,
+                                     const storage::dead_letter_found& letter);
 
 struct retry_request {
   bool cancels = false; ///< the handler is to compensate, and not to continue

@@ -248,6 +248,8 @@ void add_bots(page& out, const std::vector<admin::bot_overview>& bots) {
     out.add("signet_bot_failures_total", "Failed handler attempts of the bot", counter, bot.failures, "bot", bot.name);
     out.add("signet_bot_dead_letters",
             "Dead letters of the bot that have not been retried or dropped", gauge, bot.dead_letters, "bot", bot.name);
+    out.add("signet_bot_failed_invocations_total", "Invocations of the bot that have ended in a failure or a dead letter", counter,
+            bot.failed_invocations, "bot", bot.name);
     out.add("signet_bot_paused", "1 while the bot is paused", gauge, bot.paused, "bot", bot.name);
     if (!bot.here || !bot.here->cluster)
       continue;

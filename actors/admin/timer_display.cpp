@@ -43,11 +43,11 @@ std::string shown_timer_name(const timer_name& name) {
   return name.is_of_step() ? "signet:step" : std::string{bots::call_timer};
 }
 
-std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user) {
+void add_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                admin::bots::conversation_state& to) {
   const row_scan rows = [&](const std::string& from, const auto& visit) {
     storage::scan_actor_rows(txn, {bot, user, from}, visit);
   };
-  std::vector<admin::bots::timer> out;
   std::size_t tells = 0, others = 0;
   storage::scan<storage::table::bot_timer_names>(
       txn, storage::encode_key(storage::bot_user_key{bot, user}), [&](const auto& key, const storage::due_row& timer) {
@@ -57,10 +57,11 @@ std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const 
         if (name.is<timers::wait_deadline>() && timer.due == bots::no_deadline)
           return true;
         if (++(name.is<timers::delayed_tell>() ? tells : others) <= timers_shown_max)
-          out.push_back(describe_timer(name, timer.due, rows));
-        return others < timers_shown_max;
+          to.timers.push_back(describe_timer(name, timer.due, rows));
+        return others <= timers_shown_max;
       });
-  return out;
+  if (std::max(tells, others) > timers_shown_max)
+    to.truncated.emplace_back("timers");
 }
 
 } // namespace signet

@@ -9,6 +9,7 @@ namespace signet {
 /// The stored names of the node's timers are long and padded.
 std::string shown_timer_name(const timer_name& name);
 /// The first 100 timers of a conversation or actor by name, and the first 100 of its delayed tells.
-std::vector<admin::bots::timer> show_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user);
+void add_timers(const storage::read_txn& txn, const permalink& bot, const permalink& user,
+                admin::bots::conversation_state& to);
 
 } // namespace signet

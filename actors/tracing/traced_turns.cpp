@@ -43,16 +43,6 @@ std::string label_of_mail(const bot_mail& mail) {
   return kind + (content.type.empty() ? std::string{deleted_note} : mail.head.answers() ? "" : " " + content.type);
 }
 
-std::string label_of_timer(const timer_name& timer) {
-  if (timer.is<timers::cancellation>())
-    return "cancellation";
-  if (timer.is_of_step())
-    return "result of a step";
-  if (timer.is<timers::delayed_tell>())
-    return "delayed tell";
-  return timer.is_of_node() ? "end of a sleep or timeout" : "timer " + timer.stored();
-}
-
 std::string outcome_of_turn(const bot_turn& turn) {
   const auto& span = turn.span.value();
   if (turn.is_checkpoint())
@@ -248,6 +238,16 @@ std::pair<bot_turn, bot_turn> split_for_traces(const bot_turn& continued) {
   if (continued.marks.keeps_wait)
     span.wait = invocation_state::running;
   return out;
+}
+
+std::string label_of_timer(const timer_name& timer) {
+  if (timer.is<timers::cancellation>())
+    return "cancellation";
+  if (timer.is_of_step())
+    return "result of a step";
+  if (timer.is<timers::delayed_tell>())
+    return "delayed tell";
+  return timer.is_of_node() ? "end of a sleep or timeout" : "timer " + timer.stored();
 }
 
 bool has_step_failed(const bot_turn& turn) {

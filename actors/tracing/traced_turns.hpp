@@ -20,6 +20,8 @@ struct traced_turns {
 traced_turns read_traced_turns(const storage::read_txn& txn, const trace_filter& filter,
                                const admin::invocations::trace_search& found);
 
+/// What it means that this timer causes a turn.
+std::string label_of_timer(const timer_name& timer);
 /// Whether a turn with the role of a step records a failure of that step.
 bool has_step_failed(const bot_turn& turn);
 /// A turn that continues a step has two spans: that of the step, and that of its handler.

@@ -135,10 +135,11 @@ struct description {
   nullable<std::string> owner{};
   bool paused{};
   std::uint64_t release{}, before{}, step{}, epoch{}, turns{}, failures{}, dead_letters{}, letters_dropped{};
+  std::uint64_t failed_invocations{};
   field_group<deployment> deployed{};
   std::optional<runner_status> here{};
   SIGNET_JSON_FIELDS(name, bot, owner, paused, release, before, step, epoch, turns, failures, dead_letters,
-                     letters_dropped, deployed, here)
+                     letters_dropped, failed_invocations, deployed, here)
 };
 
 struct release_entry {
@@ -210,8 +211,9 @@ struct conversation_state {
   std::optional<open_invocation> invocation{};
   std::optional<std::string> node{};           ///< on which its turns run; a node without peers does not say
   std::optional<invocations::entry> current{}; ///< absent while the actor is idle
+  omitted_if_empty<std::string> truncated{};   ///< which of timers, tables, rows and waiting are incomplete
   SIGNET_JSON_FIELDS(user, status, turn, attempts, waiting, state, shown, timers, letter, actor, calls, tables, rows,
-                     invocation, node, current)
+                     invocation, node, current, truncated)
 };
 
 /// It has the fields of one kind of cause.
@@ -233,12 +235,9 @@ struct dead_letter {
   std::string error{}, trace{};
   std::uint64_t steps{};
   std::vector<std::string> awaited{}; ///< by the last steps of its journal
-  bool can_retry = true;
-  std::optional<std::string> retry_error{}; ///< why not, if something was deleted after the failure
-  bool caller_waits = false;                ///< a retry answers it, and a drop refuses it
-  std::optional<std::string> needs_force{}; ///< why only a forced retry runs it
-  SIGNET_JSON_FIELDS(letter, user, actor, time_ms, attempts, cause, error, trace, steps, awaited, can_retry,
-                     retry_error, caller_waits, needs_force)
+  field_group<invocations::letter_choices> choices{};
+  std::string cause_text{}; ///< empty for a report
+  SIGNET_JSON_FIELDS(letter, user, actor, time_ms, attempts, cause, error, trace, steps, awaited, choices, cause_text)
 };
 
 struct actor_entry {
@@ -253,6 +252,19 @@ struct actor_page {
   std::vector<actor_entry> actors{};
   nullable<std::string> after{}; ///< for the next request; null on the last page
   SIGNET_JSON_FIELDS(actors, after)
+};
+
+/// A message, a mail or a timer. Its body is `text` if that is UTF-8. It has neither field if the body is not stored.
+struct payload {
+  std::string kind{}, type{};
+  std::optional<std::string> text{}, base64url{};
+  SIGNET_JSON_FIELDS(kind, type, text, base64url)
+};
+
+struct invocation_contents {
+  nullable<payload> input{};      ///< null: its first turn was not found
+  std::vector<payload> results{}; ///< the answers and replies of its first and last turn
+  SIGNET_JSON_FIELDS(input, results)
 };
 
 /// Secrets are not included.
@@ -301,6 +313,8 @@ inline constexpr endpoint<tail_request, log_lines> tail{path, "tail"};
 inline constexpr endpoint<conversation_request, conversation_state> conversation{path, "conversation"};
 /// At most 100 in one answer.
 inline constexpr endpoint<dead_letters_request, std::vector<dead_letter>> dead_letters{path, "dead-letters"};
+/// Of the finished invocation `record`. It is not a part of /invocations, because a console link shows no contents.
+inline constexpr endpoint<invocations::show_request, invocation_contents> contents{path, "contents"};
 /// A part of the program that runs.
 inline constexpr endpoint<program_request, program_chunk> program{path, "program"};
 inline constexpr endpoint<actors_request, actor_page> actors{path, "actors"};
@@ -329,7 +343,8 @@ inline constexpr control_endpoint pause{path, "pause"}, resume{path, "resume"};
 /// These need `letter`. A retry on other code first replays it. version_conflict: it is not shown to match. behind:
 /// repeat the request.
 inline constexpr control_endpoint retry{path, "retry"}, drop{path, "drop"};
-/// Requests the cancellation of the invocation that is suspended in the conversation or actor `user`.
+/// Requests the cancellation of the invocation that is suspended in the conversation or actor `user`. With
+/// `letter` instead, it resumes the invocation of that dead letter with a cancellation.
 inline constexpr control_endpoint cancel{path, "cancel"};
 /// Makes `user` the owner; without it, the operators of the cluster.
 inline constexpr control_endpoint hand_over{path, "hand-over"};

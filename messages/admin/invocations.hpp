@@ -13,6 +13,12 @@ struct failure {
   SIGNET_JSON_FIELDS(error, line, message, trace)
 };
 
+struct awaited_letter {
+  std::string bot{};
+  std::uint64_t letter{};
+  SIGNET_JSON_FIELDS(bot, letter)
+};
+
 struct entry {
   std::string bot{}, actor{};
   std::uint64_t id{};
@@ -25,8 +31,10 @@ struct entry {
   std::optional<failure> last_failure{};
   std::optional<std::string> trace{};
   bool paused{}, killed{};
+  omitted_if_empty<awaited_letter> awaited_letters{}; ///< of its steps and callees
+  std::optional<std::string> record{};                ///< where the log has its last turn, if it has finished
   SIGNET_JSON_FIELDS(bot, actor, id, letter, state, since_ms, started_ms, release, waits_for, until_ms, attempts,
-                     last_failure, trace, paused, killed)
+                     last_failure, trace, paused, killed, awaited_letters, record)
 };
 
 /// An empty field selects everything. `search` is a part of KIND/KEY.
@@ -36,7 +44,8 @@ struct list_request {
   std::uint32_t limit = 50;
   SIGNET_JSON_FIELDS(bot, kind, state, search, after, older_than_ms, limit)
 };
-/// Oldest `since_ms` first. A search may return a short or empty page that is not the last one.
+/// Oldest `since_ms` first, but finished invocations newest first. A search may return a short or empty page that is
+/// not the last one.
 struct page {
   std::uint64_t now_ms{};
   std::vector<entry> invocations{};
@@ -44,11 +53,12 @@ struct page {
   SIGNET_JSON_FIELDS(now_ms, invocations, after)
 };
 
-/// With `letter`, `actor` is not needed.
+/// With `letter` or `record`, `actor` is not needed.
 struct show_request {
   std::string bot{}, actor{};
   std::uint64_t letter{};
-  SIGNET_JSON_FIELDS(bot, actor, letter)
+  std::string record{};
+  SIGNET_JSON_FIELDS(bot, actor, letter, record)
 };
 struct journal_event {
   std::uint64_t time_ms{};
@@ -56,12 +66,23 @@ struct journal_event {
   std::vector<std::string> effects{};
   SIGNET_JSON_FIELDS(time_ms, event, effects)
 };
+/// What an operator can do with a dead letter.
+struct letter_choices {
+  std::string kind{}; ///< turn, uncaught, step or report: see letter_kind
+  bool can_retry = true;
+  std::optional<std::string> retry_error{}; ///< why not, unless the letter's own error says so
+  bool caller_waits = false;                ///< a retry answers it, and a drop refuses it
+  std::optional<std::string> needs_force{}; ///< why only a forced retry runs it
+  bool can_cancel = false;                  ///< its handler can be resumed with a cancellation
+  SIGNET_JSON_FIELDS(kind, can_retry, retry_error, caller_waits, needs_force, can_cancel)
+};
 struct details {
   std::uint64_t now_ms{};
   field_group<entry> invocation{};
   std::uint64_t earlier_events{}; ///< that `journal` omits
   std::vector<journal_event> journal{};
-  SIGNET_JSON_FIELDS(now_ms, invocation, earlier_events, journal)
+  std::optional<letter_choices> choices{};
+  SIGNET_JSON_FIELDS(now_ms, invocation, earlier_events, journal, choices)
 };
 
 struct actor_entry {

@@ -84,9 +84,9 @@ struct backup_status {
 struct bot_overview {
   std::string bot{}, name{};
   bool paused{};
-  std::uint64_t turns{}, failures{}, dead_letters{}, users_waiting{};
+  std::uint64_t turns{}, failures{}, dead_letters{}, failed_invocations{}, users_waiting{};
   nullable<runner_summary> here{}; ///< null if the runner did not answer at once
-  SIGNET_JSON_FIELDS(bot, name, paused, turns, failures, dead_letters, users_waiting, here)
+  SIGNET_JSON_FIELDS(bot, name, paused, turns, failures, dead_letters, failed_invocations, users_waiting, here)
 };
 
 /// A process that keeps a read transaction open.

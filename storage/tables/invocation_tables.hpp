@@ -4,6 +4,7 @@
 
 #include "messages/entries/letter_terms.hpp"
 #include "storage/tables/bot_rows.hpp"
+#include "storage/tables/retention_rows.hpp"
 #include "storage/tables/rows.hpp"
 #include "storage/tables/stored_table.hpp"
 
@@ -136,6 +137,13 @@ struct pending_erasures {
   static constexpr stored_table ref{85, "pending_erasures", table_scope::replicated, table_data::metadata};
   using key = id_key<permalink>;
   using value = due_row;
+};
+/// Bot ‖ serial number → the record with the turn in which an invocation has failed. Only the newest rows are kept.
+/// They name no person, so erasure and retention apply through the log. Written by botCommitted.
+struct failed_invocations {
+  static constexpr stored_table ref{86, "failed_invocations", table_scope::replicated, table_data::metadata};
+  using key = bot_number_key;
+  using value = index_row;
 };
 
 } // namespace table

@@ -366,7 +366,7 @@ using every = table_list<
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
   file_keys, invocation_states, invocation_order, push_subscriptions, terms_of_letters, letter_counts,
-  pending_erasures>;
+  pending_erasures, failed_invocations>;
 
 } // namespace table
 

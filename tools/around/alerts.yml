@@ -65,6 +65,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} holds dead letters of {{ $labels.bot }}"
           next: "signet bot dead-letters NAME"
+      - alert: SignetInvocationsFailed
+        expr: increase(signet_bot_failed_invocations_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "invocations of {{ $labels.bot }} have failed"
+          next: "signet invocation list NAME --state failed"
       - alert: SignetNotSealed
         expr: signet_seal_lag_seconds > 60
         for: 1m

@@ -1,5 +1,6 @@
 // Reads from the admin API, with the token of the link that `signet console` has printed.
 const TOKEN = 'signet-console-token'
+const EMPTY_PAGES_MAX = 100
 
 /** Moves the token out of the address, so that a copied address or a screenshot does not contain it. */
 export function takeToken() {
@@ -31,12 +32,13 @@ export function ask(action, fields, signal) {
 }
 
 /**
- * A search can return an empty page that is not the last one.
+ * A search can return an empty page that is not the last one. After many of those, the reader decides whether to go on.
  * @param {string} action @param {string} list @param {object} fields @param {AbortSignal} signal
  */
 export async function readPage(action, list, fields, signal) {
   let page = await ask(action, fields, signal)
-  while (page[list].length === 0 && page.after) page = await ask(action, { ...fields, after: page.after }, signal)
+  for (let pages = 1; page[list].length === 0 && page.after && pages < EMPTY_PAGES_MAX; pages++)
+    page = await ask(action, { ...fields, after: page.after }, signal)
   return page
 }
 

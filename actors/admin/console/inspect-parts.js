@@ -73,7 +73,7 @@ export function command(...words) {
 
 /** @param {string} state */
 export function stateLabel(state) {
-  const colour = { dead: 'bad', retrying: 'warn', running: 'busy' }[state] ?? ''
+  const colour = { dead: 'bad', failed: 'bad', retrying: 'warn', running: 'busy' }[state] ?? ''
   return element('span', { 'data-state': colour }, state)
 }
 

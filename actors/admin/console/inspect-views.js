@@ -7,27 +7,38 @@ import { searchForm, shortName, stateLabel, table, time } from './inspect-parts.
 /** @typedef {Record<string, any>} Fields */
 
 const STATES = ['running', 'calling', 'sleeping', 'waiting', 'retrying', 'dead']
+const ENDINGS = ['done', 'refused', 'cancelled', 'failed']
 /** @type {Record<string, number>} */
 const AGES = { '1 minute': 60_000, '10 minutes': 600_000, '1 hour': 3_600_000, '1 day': 86_400_000 }
 const COUNTED_MAX = 100
+const MAIL_COUNTED_MAX = 1000
 const INDENTED_MAX = 20
 
 /** @type {View} */
 export async function bots(_, signal) {
   await ask('list', { limit: 1 }, signal) // reports a missing link even if there is no bot
   const rows = []
-  for (const { name: bot, dead_letters: letters } of (await readStatus(signal)).bots ?? []) {
+  for (const { name: bot, dead_letters: letters, failed_invocations: failed } of (await readStatus(signal)).bots ??
+    []) {
     const { invocations, after } = await ask('list', { bot, state: 'retrying', limit: COUNTED_MAX }, signal)
     const retrying = `${invocations.length}${after ? ' or more' : ''} retrying`
     rows.push([
       link(bot, { view: 'invocations', bot }),
       invocations.length > 0 ? link(retrying, { view: 'invocations', bot, state: 'retrying' }) : 'none',
       letters > 0 ? link(`${letters} dead`, { view: 'invocations', bot, state: 'dead' }) : 'none',
+      failed > 0 ? link(`${failed} failed`, { view: 'invocations', bot, state: 'failed' }) : 'none',
       link('Actors', { view: 'actors', bot }),
       command('bot', 'tail', bot)
     ])
   }
-  return [card('Bots', table(['Bot', 'Failing', 'Dead letters', 'Actors', 'Log'], rows, 'No bot is deployed.'))]
+  return [
+    card('Bots', table(['Bot', 'Failing', 'Dead letters', 'Failed', 'Actors', 'Log'], rows, 'No bot is deployed.'))
+  ]
+}
+
+/** @param {string} items @param {Fields} page */
+function noMatch(items, page) {
+  return page.after ? `No ${items} match so far. The next page continues the search.` : `No ${items} match.`
 }
 
 /** @type {View} */
@@ -38,7 +49,7 @@ export async function actors(route, signal) {
     STATES.includes(state) ? link(actor, { view: 'invocations', bot, search: actor }) : actor,
     stateLabel(state),
     String(turn),
-    String(waiting),
+    waiting >= MAIL_COUNTED_MAX ? `${waiting} or more` : String(waiting),
     command('actor', 'state', bot, actor)
   ])
   return [
@@ -48,15 +59,26 @@ export async function actors(route, signal) {
         ['kind', 'Kind'],
         ['search', 'Key contains']
       ]),
-      table(['Actor', 'State', 'Turns', 'Mailbox', 'Stored state'], rows, 'No actors match.'),
+      table(['Actor', 'State', 'Turns', 'Mailbox', 'Stored state'], rows, noMatch('actors', page)),
       page.after && link('Next page', { ...route, after: page.after })
     )
   ]
 }
 
 /** @param {Fields} entry */
-function describeWait({ waits_for: awaited, letter, until_ms: until, paused, killed }) {
+function describeWait({
+  bot,
+  waits_for: awaited,
+  awaited_letters: letters = [],
+  letter,
+  until_ms: until,
+  paused,
+  killed
+}) {
   const more = [
+    ...letters.map(
+      (/** @type {Fields} */ each) => `dead letter ${each.letter}${each.bot === bot ? '' : ` of ${each.bot}`}`
+    ),
     letter && `dead letter ${letter}`,
     until && `until ${time(until)}`,
     paused && 'the actor is paused',
@@ -76,7 +98,13 @@ export async function invocations(route, signal) {
   )
   const rows = page.invocations.map((/** @type {Fields} */ each) => [
     each.bot,
-    link(shortName(each.actor), { view: 'invocation', bot: each.bot, actor: each.actor, letter: each.letter }),
+    link(shortName(each.actor), {
+      view: 'invocation',
+      bot: each.bot,
+      actor: each.actor,
+      letter: each.letter,
+      record: each.record
+    }),
     stateLabel(each.state),
     duration(page.now_ms - each.since_ms),
     describeWait(each),
@@ -89,23 +117,45 @@ export async function invocations(route, signal) {
         ['bot', 'Bot'],
         ['kind', 'Kind'],
         ['search', 'Key contains'],
-        ['state', 'State', STATES],
+        ['state', 'State', [...STATES, ...ENDINGS]],
         ['age', 'Older than', Object.keys(AGES)]
       ]),
-      table(['Bot', 'Actor', 'State', 'Age', 'Waits for', 'Last error'], rows, 'No invocations match.'),
+      table(['Bot', 'Actor', 'State', 'Age', 'Waits for', 'Last error'], rows, noMatch('invocations', page)),
       page.after && link('Next page', { ...route, after: page.after })
     )
   ]
 }
 
 /** @param {Fields} entry */
-function commandsFor({ bot, actor, letter }) {
-  if (letter)
+function commandsForLetter({ bot, letter, choices }) {
+  const number = String(letter)
+  const isStep = choices.kind === 'step' && choices.can_retry
+  const drop = isStep ? 'Let the step fail' : choices.caller_waits ? 'Discard it, and refuse its caller' : 'Discard it'
+  const retry = choices.needs_force ? 'Run it again, although its caller has moved on' : 'Run it again'
+  return fields({
+    [retry]: choices.can_retry && command('bot', 'retry', bot, number, ...(choices.needs_force ? ['--force'] : [])),
+    'It cannot be retried': choices.retry_error,
+    'Cancel it, so that it can compensate': choices.can_cancel && command('bot', 'cancel', bot, '--letter', number),
+    [drop]: command('bot', 'drop', bot, number)
+  })
+}
+
+/** @param {{ bot: string, letter: number }} of */
+function linkToLetter({ bot, letter }) {
+  return link(`dead letter ${letter}`, { view: 'invocation', bot, letter: String(letter) })
+}
+
+/** @param {Fields} entry */
+function commandsFor({ bot, actor, letter, record, awaited_letters: awaited = [] }) {
+  if (record)
     return fields({
-      'Run it again': command('bot', 'retry', bot, String(letter)),
-      'Discard it': command('bot', 'drop', bot, String(letter))
+      'Show its input and result': command('invocation', 'show', bot, '--record', record),
+      'Decide about': letter && linkToLetter({ bot, letter })
     })
   return fields({
+    'Decide about':
+      awaited.length > 0 &&
+      element('span', {}, ...awaited.flatMap((/** @type {any} */ each) => [linkToLetter(each), ' '])),
     'Cancel it, so that it can compensate': command(
       'bot',
       'cancel',
@@ -132,11 +182,12 @@ function journalOf({ journal, earlier_events: earlier, now_ms: now }) {
 }
 
 /** @type {View} */
-export async function invocation({ bot, actor, letter = '0' }, signal) {
-  const shown = await ask('show', { bot, actor, letter: Number(letter) }, signal)
+export async function invocation({ bot, actor, letter = '0', record }, signal) {
+  const shown = await ask('show', { bot, actor, letter: Number(letter), record }, signal)
   const failure = shown.last_failure
+  const age = duration(shown.now_ms - shown.since_ms)
   const summary = fields({
-    State: element('span', {}, stateLabel(shown.state), ` for ${duration(shown.now_ms - shown.since_ms)}`),
+    State: element('span', {}, stateLabel(shown.state), record ? ` ${age} ago` : ` for ${age}`),
     Started: time(shown.started_ms),
     Release: String(shown.release),
     [shown.letter ? 'Details' : 'Waits for']: describeWait(shown),
@@ -146,8 +197,8 @@ export async function invocation({ bot, actor, letter = '0' }, signal) {
   })
   return [
     card(`${shown.bot} ${shown.actor}`, summary, failure?.trace && element('pre', {}, failure.trace)),
-    journalOf(shown),
-    card('Commands', commandsFor(shown))
+    ...(record ? [] : [journalOf(shown)]),
+    card('Commands', shown.choices ? commandsForLetter(shown) : commandsFor(shown))
   ]
 }
 

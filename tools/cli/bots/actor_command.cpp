@@ -1,4 +1,5 @@
 // signet actor: inspects, stops and resumes the keyed actors of a bot.
+#include "actors/admin/actor_queries.hpp"
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
@@ -30,8 +31,8 @@ int list_actors(const bot_flags& flags, const common_flags& common) {
       print(raw);
     else
       std::cout << harmless(each.actor) << "  turn " << each.turn << "  " << harmless(each.status) << "  waiting "
-                << each.waiting << (each.node ? "  node " + harmless(*each.node) : "") << "  state "
-                << harmless(each.state) << "\n";
+                << each.waiting << (each.waiting >= mail_counted_max ? " or more" : "")
+                << (each.node ? "  node " + harmless(*each.node) : "") << "  state " << harmless(each.state) << "\n";
   }
   return exit_good;
 }

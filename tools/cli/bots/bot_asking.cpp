@@ -16,6 +16,11 @@ int control(const bot_flags& flags, const common_flags& common, const admin::bot
   return print_answer(ask(flags, to, std::move(request)), common, [&](const auto&) { std::cout << done << "\n"; });
 }
 
+void say_list_is_incomplete(std::string_view items, const std::string& next) {
+  std::cout.flush();
+  std::cerr << "signet: not all " << items << " are shown; " << harmless(next) << "\n";
+}
+
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
                          const std::string& shown, std::function<int()> run) {
   auto* out = to.add_subcommand(name, help);
@@ -101,7 +106,11 @@ void show_wait(const admin::bots::conversation_state& what, const std::string& a
   const auto steps = std::ranges::count(what.timers, "signet:step", &admin::bots::timer::name);
   if (steps > 0)
     std::cout << "  waits for " << (steps == 1 ? "a step" : "steps") << "; `signet bot tail` shows failed attempts\n";
-  if (steps > 0 || !signals.empty())
+  const auto letters =
+      what.current ? what.current->awaited_letters : omitted_if_empty<admin::invocations::awaited_letter>{};
+  for (const auto& each : letters)
+    std::cout << "  waits for dead letter " << each.letter << " of " << harmless(each.bot) << "\n";
+  if (steps > 0 || !signals.empty() || !letters.empty())
     return;
   if (callees.empty() && awaited == of_bots::awaits_group)
     std::cout << "  waits for the end of a sleep, or for the first of several calls\n";
@@ -111,7 +120,8 @@ void show_wait(const admin::bots::conversation_state& what, const std::string& a
 
 void show_conversation(const decoded_conversation& decoded) {
   const auto& [what, type, unreadable, awaited] = decoded;
-  std::cout << "turn " << what.turn << "  " << harmless(what.status) << "  waiting messages " << what.waiting;
+  std::cout << "turn " << what.turn << "  " << harmless(what.status) << "  waiting messages " << what.waiting
+            << (std::ranges::count(what.truncated, "waiting") > 0 ? " or more" : "");
   if (what.node)
     std::cout << "  node " << harmless(*what.node);
   if (what.attempts > 0)
@@ -140,6 +150,15 @@ void show_conversation(const decoded_conversation& decoded) {
                 << (row.about ? "  about " + harmless(*row.about) : "") << "\n";
 }
 
+void report_truncation(const admin::bots::conversation_state& what) {
+  for (const auto& list : what.truncated)
+    if (list == "rows" && what.rows && !what.rows->empty())
+      say_list_is_incomplete(list, "for the next page, add --after with the last key: " +
+                                       readable_key(what.rows->back().key));
+    else if (list != "waiting")
+      say_list_is_incomplete(harmless(list), "this command is limited to the first 100");
+}
+
 } // namespace
 
 int show_one(const bot_flags& flags, const permalink& who, const common_flags& common) {
@@ -161,6 +180,7 @@ int show_one(const bot_flags& flags, const permalink& who, const common_flags& c
     print(shown);
   else
     show_conversation(read_json<decoded_conversation>(shown));
+  report_truncation(*said);
   return exit_good;
 }
 

@@ -17,7 +17,7 @@ struct bot_flags {
   std::string data = "signet-data", bot, file, as, user, table, after;
   std::uint64_t letter = 0, release = 0;
   bool follow = false, allow_network = false, all = false, changed_fields = false, is_trial = false;
-  bool may_reopen = false, force = false;
+  bool may_reopen = false, force = false, moves = false;
 };
 
 /// Adds the name of the bot to the request.
@@ -56,6 +56,9 @@ int print_answer(const result<node_answer<Answer>>& said, const common_flags& co
 /// Sends a command such as pause, and prints `done`.
 int control(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& to,
             admin::bots::control_request request, const std::string& done);
+
+/// On standard error, so that it is also seen with --json. `next`: how to get the rest.
+void say_list_is_incomplete(std::string_view items, const std::string& next);
 
 /// With --data and --json.
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,

@@ -19,7 +19,6 @@
 namespace signet::cli {
 namespace {
 using namespace std::chrono_literals;
-using nlohmann::json;
 using namespace of_bots;
 
 // ---- looking ---------------------------------------------------------------------------------------------------------
@@ -42,7 +41,7 @@ void show_line(const admin::bots::description& bot) {
             << (letters > 0 ? paint(colour::red, std::to_string(letters)) : "0");
   if (const auto dropped = bot.letters_dropped; dropped > 0)
     std::cout << " (and " << dropped << " older ones, dropped)";
-  std::cout << "\n";
+  std::cout << "  failed invocations " << bot.failed_invocations << "\n";
 }
 
 void show_bot(const admin::bots::description& bot) {
@@ -78,31 +77,6 @@ void show_bot(const admin::bots::description& bot) {
     std::cout << "  last failure: " << last << "\n";
 }
 
-void show_letters(const std::vector<admin::bots::dead_letter>& letters) {
-  if (letters.empty())
-    std::cout << "no dead letters\n";
-  for (const auto& each : letters) {
-    std::cout << each.letter << "  " << utc_text(each.time_ms)
-              << (each.actor.empty() ? "  user " + harmless(each.user) : "  actor " + harmless(readable_key(each.actor))) << "\n  after "
-              << each.attempts << (each.attempts == 1 ? " attempt: " : " attempts: ") << harmless(each.error) << "\n  cause "
-              << harmless(to_json_text(each.cause)) << "\n";
-    if (each.retry_error)
-      std::cout << "  cannot be retried: " << harmless(*each.retry_error) << "\n";
-    if (const auto steps = each.steps; steps > 0)
-      std::cout << "  steps in its journal: " << steps << "; signet trace shows which have succeeded"
-                << (each.can_retry ? ". A retry replays their results, including failures" : "") << "\n";
-    for (const auto& awaited : each.awaited)
-      std::cout << "    awaited " << (awaited == of_bots::awaits_group ? "a step, a signal, a sleep or a group of calls"
-                                        : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0)))) << "\n";
-    if (const auto trace = each.trace; !trace.empty())
-      std::cout << paint(colour::dim, harmless_lines(trace)) << "\n";
-  }
-  if (std::ranges::any_of(letters, &admin::bots::dead_letter::can_retry))
-    std::cout << "next:  fix the cause, then run: signet bot retry BOT NUMBER   (signet bot drop discards a dead letter)\n";
-  else if (!letters.empty())
-    std::cout << "next:  none of these can be retried; review each, then run: signet bot drop BOT NUMBER\n";
-}
-
 void show_releases(const std::vector<admin::bots::release_entry>& releases) {
   for (const auto& each : releases) {
     const auto program = harmless(each.deployed.program.value_or(""));
@@ -114,7 +88,17 @@ void show_releases(const std::vector<admin::bots::release_entry>& releases) {
       std::cout << "    pinned invocations: " << each.pinned << "\n";
     for (const auto& actor : actors)
       std::cout << "      " << harmless(readable_key(actor)) << "\n";
+    if (each.pinned > actors.size())
+      std::cout << "      and " << each.pinned - actors.size() << " more\n";
   }
+}
+
+int list_releases(const bot_flags& flags, const common_flags& common) {
+  const auto said = ask(flags, admin::bots::releases);
+  const auto code = print_answer(said, common, show_releases);
+  if (said && std::ranges::any_of(*said, [](const auto& each) { return each.pinned > each.pinned_actors.size(); }))
+    say_list_is_incomplete("pinned actors", "signet invocation list " + flags.bot + " shows the release of each invocation");
+  return code;
 }
 
 /// The bot's own log; with --follow until interrupted.
@@ -132,7 +116,7 @@ int tail(const bot_flags& flags, const common_flags& common) {
 // ---- operating -------------------------------------------------------------------------------------------------------
 
 int order(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
-  admin::bots::control_request request{.letter = flags.letter};
+  admin::bots::control_request request;
   if (!flags.user.empty()) {
     auto user = home::find(common.home).resolve(flags.user);
     if (!user)
@@ -140,58 +124,6 @@ int order(const bot_flags& flags, const common_flags& common, const admin::bots:
     request.user = user->hex();
   }
   return control(flags, common, what, std::move(request), done);
-}
-
-/// Of one letter, or of all that stand now.
-int order_letters(const bot_flags& flags, const common_flags& common, const admin::bots::control_endpoint& what, const std::string& done) {
-  if (flags.all == (flags.letter != 0))
-    return report({ec::configuration, "give either the number of one dead letter or --all"}, common);
-  const bool retries = what.action == admin::bots::retry.action;
-  if (!flags.all && !retries)
-    return order(flags, common, what, done);
-  const auto order_letter = [&](std::uint64_t letter) {
-    const admin::bots::control_request request{.letter = letter, .force = flags.force};
-    return retries ? ask_until_loaded(flags, what, request) : ask(flags, what, request);
-  };
-  if (!flags.all)
-    return print_answer(order_letter(flags.letter), common, [&](const auto&) { std::cout << done << "\n"; });
-  std::vector<std::uint64_t> letters;
-  std::size_t skipped = 0;
-  for (std::uint64_t from = 0;;) {
-    const auto page = ask(flags, admin::bots::dead_letters, {.from = from});
-    if (!page)
-      return report(page.error(), common);
-    if (page->empty())
-      break;
-    for (const auto& each : *page)
-      if (retries && !each.can_retry)
-        ++skipped;
-      else
-        letters.push_back(each.letter);
-    from = page->back().letter + 1;
-  }
-  std::size_t processed = 0;
-  std::vector<std::uint64_t> refused;
-  for (const auto letter : letters) {
-    const auto said = order_letter(letter);
-    if (!said && said.error().code == ec::version_conflict) {
-      std::cerr << "signet: " << said.error().context << "\n";
-      refused.push_back(letter);
-    } else if (!said && said.error().code != ec::not_found)
-      return report(fail(said.error(), said.error().context + "; " + std::to_string(processed) + " of " + std::to_string(letters.size()) +
-                                          " dead letters were processed").value(), common);
-    processed += said ? 1 : 0;
-  }
-  auto counts = skipped == 0 ? json{{"letters", processed}} : json{{"letters", processed}, {"skipped", skipped}};
-  if (!refused.empty())
-    counts["refused"] = refused;
-  if (common.json)
-    print(counts);
-  else
-    std::cout << "dead letters " << (retries ? "retried: " : "dropped: ") << processed << "\n";
-  if (skipped > 0 && !common.json)
-    std::cout << "dead letters that cannot be retried: " << skipped << "; see signet bot dead-letters " << flags.bot << "\n";
-  return refused.empty() ? exit_good : exit_refused;
 }
 
 int show_user(const bot_flags& flags, const common_flags& common) {
@@ -213,6 +145,8 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
     std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
   for (const auto& raw : said->raw["lines"]) {
     const auto each = read_json<admin::bot_log_line>(raw);
+    if (each.number > seen + 1)
+      say_list_is_incomplete("log lines", "the node keeps only the newest ones in memory, and failures are also in its own log");
     seen = each.number;
     if (!each.line.starts_with(of))
       continue;
@@ -233,11 +167,6 @@ void add_bot_commands(CLI::App& app, invocation& call) {
     return add_subcommand(*bot, *flags, call, name, help, shown, std::move(run));
   };
   const auto named = [&](CLI::App* command) { command->add_option("NAME", flags->bot, "Name of the bot")->required(); return command; };
-  const auto for_letter = [&](CLI::App* command) {
-    named(command)->add_option("LETTER", flags->letter, "Number of the dead letter, as printed by signet bot dead-letters");
-    command->add_flag("--all", flags->all, "Apply to all dead letters of the bot");
-    return command;
-  };
   const auto for_user = [&](CLI::App* command, bool required) {
     command->add_option("--user", flags->user, "Identity name, alias or permalink of the person")
       ->check(not_empty())->required(required)->option_text("WHO");
@@ -267,6 +196,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   back->add_option("--release", flags->release, "Release to run, as listed by signet bot releases (default: the newest earlier one that loads)")
     ->option_text("N");
   back->add_flag("--reopen", flags->may_reopen, "Roll back even if that opens types or queries that the current release restricts");
+  back->add_flag("--move", flags->moves, "Also move the invocations that are pinned to the release that it leaves, as signet bot move does");
   signed_as(back);
   auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
                                  "signet bot hand-over greeter --to bob",
@@ -276,7 +206,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
     ->option_text("WHO");
   add_home(*given, call);
   named(subcommand("releases", "List the releases of a bot and the invocations that are pinned to each", "signet bot releases greeter",
-                   [=, &call] { return print_answer(ask(*flags, admin::bots::releases), call.flags, show_releases); }));
+                   [=, &call] { return list_releases(*flags, call.flags); }));
   subcommand("list", "List the bots in the cluster", "signet bot list", [=, &call] {
     return print_answer(ask(*flags, admin::bots::list), call.flags, [](const auto& all) { std::for_each(all.begin(), all.end(), show_line); });
   });
@@ -292,16 +222,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
                    [=, &call] { return tail(*flags, call.flags); }))
     ->add_flag("-f,--follow", flags->follow, "Keep printing new lines until interrupted");
 
-  named(subcommand("dead-letters", "List a bot's dead letters (work that failed every attempt) with cause, error and stack trace",
-                   "signet bot dead-letters greeter",
-                   [=, &call] { return print_answer(ask(*flags, admin::bots::dead_letters, {.from = flags->letter}), call.flags, show_letters); }))
-    ->add_option("--from", flags->letter, "Start at this dead letter number; at most 100 are listed")->option_text("N");
-  for_letter(subcommand("retry", "Retry a dead letter on the current release, resuming where it stopped", "signet bot retry greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::retry,
-                              "retrying; check the result with: signet bot dead-letters " + flags->bot); }))
-    ->add_flag("--force", flags->force, "Retry even if a replay cannot show that the current release matches");
-  for_letter(subcommand("drop", "Discard a dead letter, so that its conversation continues", "signet bot drop greeter 3",
-                        [=, &call] { return order_letters(*flags, call.flags, admin::bots::drop, "dropped; the conversation continues"); }));
+  add_letter_commands(*bot, call);
   for_user(named(subcommand("pause",
                             "Pause a bot, or only its conversation with --user; running turns finish and messages wait",
                             "signet bot pause greeter --user alice",

@@ -18,6 +18,8 @@ result<std::filesystem::path> find_sdk();
 void add_bot_run(CLI::App& bot, invocation& call);
 void add_bot_config(CLI::App& bot, invocation& call);
 void add_bot_lifecycle(CLI::App& bot, invocation& call);
+/// Adds `dead-letters`, `retry` and `drop`.
+void add_letter_commands(CLI::App& bot, invocation& call);
 void add_actor_commands(CLI::App& app, invocation& call);
 /// Adds `query` to both commands.
 void add_query_commands(CLI::App& app, CLI::App& actor, invocation& call);

@@ -6,6 +6,7 @@
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/bots/bot_program.hpp"
 #include "tools/cli/bots/client_access_output.hpp"
+#include "tools/cli/bots/pinned_invocations.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <algorithm>
@@ -133,12 +134,13 @@ status check_reopens_nothing(const bot_flags& flags, std::uint64_t current, std:
                                                "Deploy its code with the current open_to_clients, or add --reopen");
 }
 
-/// Selects `flags.release`, or else the newest earlier release that loads.
+/// Selects `flags.release`, or else the newest earlier release that loads. `left`: the release that ran before.
 result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, const std::optional<owner_key>& owner,
-                                                    std::set<std::uint64_t>& skipped) {
+                                                    std::set<std::uint64_t>& skipped, std::uint64_t& left) {
   const auto shown = ask(flags, admin::bots::show);
   if (!shown)
     return tl::make_unexpected(shown.error());
+  left = shown->release;
   const auto step = shown->step + 1; // so that a choice from an outdated list is refused
   for (;;) {
     const auto target = flags.release != 0 ? flags.release : find_earlier_release(flags, shown->release, skipped);
@@ -160,6 +162,37 @@ result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, cons
     std::cerr << "signet: warning: release " << *target << " is skipped, because " << error_text(done.error()) << "\n";
     skipped.insert(*target);
   }
+}
+
+/// Nothing: no invocation is pinned to the release `left`.
+std::optional<move_outcome> move_after_rollback(const bot_flags& flags, std::uint64_t left, std::uint64_t target) {
+  auto outcome = move_pinned(flags, {.index = target, .from = left});
+  if (outcome.failure && outcome.failure->code == ec::not_found)
+    return std::nullopt;
+  report_refused_moves(outcome);
+  outcome.release = target;
+  return outcome;
+}
+
+void print_pins_after_deployment(const bot_flags& flags) {
+  std::uint64_t pinned = 0;
+  for (const auto& each : find_other_pins(flags).value_or(std::vector<admin::bots::release_entry>{}))
+    pinned += each.pinned;
+  if (pinned > 0)
+    std::cout << "  pinned invocations that stay on earlier releases: " << pinned << "; to move them: signet bot move "
+              << flags.bot << " --all\n";
+}
+
+nlohmann::json json_of_rollback(const node_answer<admin::bots::applied>& done, const std::optional<move_outcome>& moved,
+                                const std::vector<admin::bots::release_entry>& staying) {
+  auto out = done.raw;
+  out["checked"] = done.checked.value_or(false);
+  out["trouble"] = "";
+  if (moved)
+    out.update(json_of_move(*moved));
+  for (const auto& each : staying)
+    out["staying"].push_back({{"release", each.release}, {"pinned", each.pinned}});
+  return out;
 }
 
 } // namespace
@@ -236,6 +269,7 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16)
             << "\n  identity " << identity << "\n";
   print_client_access(flags, *manifest);
+  print_pins_after_deployment(flags);
   std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
   return exit_good;
 }
@@ -245,22 +279,33 @@ int of_bots::rollback(bot_flags flags, const common_flags& common) {
   if (!owner)
     return report(owner.error(), common);
   std::set<std::uint64_t> skipped;
-  const auto said = retry_on_conflict([&] { return roll_back(flags, *owner, skipped); });
+  std::uint64_t left = 0;
+  const auto said = retry_on_conflict([&] { return roll_back(flags, *owner, skipped, left); });
   if (!said)
     return report_unchanged(said.error(), flags, common);
   warn_if_unchecked(*said);
   warn_of_missing_kinds(flags, *said);
+  const auto release = said->release.value_or(0);
+  const auto moved = flags.moves ? move_after_rollback(flags, left, release) : std::nullopt;
+  const auto pins = find_other_pins(flags);
+  const auto staying = pins.value_or(std::vector<admin::bots::release_entry>{});
   if (common.json) {
-    auto result = said->raw;
-    result["checked"] = said->checked.value_or(false);
-    result["trouble"] = "";
-    print(result);
+    print(json_of_rollback(*said, moved, staying));
   } else {
-    std::cout << flags.bot << " runs release " << said->release.value_or(0) << " again\n";
-    if (const auto manifest = find_manifest(flags, said->release.value_or(0)))
+    std::cout << flags.bot << " runs release " << release << " again\n";
+    if (const auto manifest = find_manifest(flags, release))
       print_client_access(flags, *manifest);
+    if (moved)
+      print_moved(*moved);
+    for (const auto& each : staying)
+      print_staying(flags, each);
   }
-  return exit_good;
+  if (!pins)
+    std::cerr << "signet: warning: cannot tell which invocations stay on other releases; see: signet bot releases "
+              << flags.bot << "\n";
+  if (moved && moved->failure)
+    return report(*moved->failure, common);
+  return moved && !moved->refused.empty() ? exit_refused : exit_good;
 }
 
 } // namespace signet::cli

@@ -1,11 +1,10 @@
 // signet bot move, signet bot cancel, signet bot remove.
-#include "actors/admin/shared_step_names.hpp"
 #include "messages/entries/actor_parts.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
+#include "tools/cli/bots/pinned_invocations.hpp"
 #include "tools/cli/client_library.hpp"
 
-#include <algorithm>
 #include <iostream>
 #include <unistd.h>
 
@@ -25,33 +24,25 @@ result<permalink> find_selected(const lifecycle_flags& flags, const common_flags
 }
 
 int cancel_invocation(const lifecycle_flags& flags, const common_flags& common) {
-  if (flags.bot.user.empty() == flags.actor.empty())
-    return report({ec::configuration, "select the invocation to cancel with either --actor KIND/KEY or --user WHO"},
+  if ((flags.bot.letter != 0) + !flags.bot.user.empty() + !flags.actor.empty() != 1)
+    return report({ec::configuration,
+                   "select the invocation to cancel with exactly one of --actor KIND/KEY, --user WHO, or --letter N"},
                   common);
+  if (flags.bot.letter != 0) {
+    const admin::bots::control_request request{.letter = flags.bot.letter, .force = flags.bot.force};
+    return of_bots::print_answer(
+        of_bots::ask_until_loaded(flags.bot, admin::bots::cancel, request), common, [](const auto&) {
+          std::cout << "cancelling; the handler resumes at its last wait with a cancellation, and may compensate\n";
+        });
+  }
   const auto who = find_selected(flags, common);
   if (!who)
     return report(who.error(), common);
-  return of_bots::control(flags.bot, common, admin::bots::cancel, {.user = who->hex()},
+  return of_bots::control(flags.bot, common, admin::bots::cancel, {.user = who->hex(), .force = flags.bot.force},
                           "cancellation requested; a suspended handler may catch it and compensate\n"
+                          "  A compensation that is in progress is interrupted only with --force.\n"
                           "  A failing turn becomes a dead letter. If it follows a wait, repeat the command for that.\n"
                           "  If the bot or the actor is paused, the handler sees it after a resume.");
-}
-
-void print_moved(const admin::bots::moved_invocations& all, const common_flags& common) {
-  nlohmann::json out{{"moved", all.moved}, {"release", all.release}};
-  for (const auto& each : all.refused) {
-    out["refused"].push_back({{"actor", each.actor}, {"reason", each.reason}});
-    std::cerr << "signet: " << each.actor << " was not moved: " << each.reason << "\n";
-  }
-  const auto shares_names = [](const auto& each) { return each.reason.ends_with(unproven_step_order); };
-  if (std::ranges::any_of(all.refused, shares_names))
-    std::cerr << "signet: where steps share a name, " << advice_for_shared_names << "\n";
-  if (!std::ranges::all_of(all.refused, shares_names))
-    std::cerr << "signet: to move these invocations, " << admin::bots::advice_for_mismatch << "\n";
-  if (common.json)
-    print(out);
-  else
-    std::cout << "invocations moved to release " << all.release << ": " << all.moved << "\n";
 }
 
 int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
@@ -66,21 +57,17 @@ int move_invocations(const lifecycle_flags& flags, const common_flags& common) {
       return report(who.error(), common);
     request.user = who->hex();
   }
-  admin::bots::moved_invocations all;
-  do {
-    const auto said = of_bots::ask_until_loaded(flags.bot, admin::bots::move, request);
-    if (!said) {
-      if (!request.after.empty())
-        print_moved(all, common);
-      return report(said.error(), common);
-    }
-    all.moved += said->moved;
-    all.refused.insert(all.refused.end(), said->refused.begin(), said->refused.end());
-    request.index = all.release = said->release;
-    request.after = said->after.value_or("");
-  } while (!request.after.empty());
-  print_moved(all, common);
-  return all.refused.empty() ? exit_good : exit_refused;
+  const auto outcome = of_bots::move_pinned(flags.bot, std::move(request));
+  if (!outcome.failure || outcome.moved > 0 || !outcome.refused.empty()) {
+    of_bots::report_refused_moves(outcome);
+    if (common.json)
+      print(of_bots::json_of_move(outcome));
+    else
+      of_bots::print_moved(outcome);
+  }
+  if (outcome.failure)
+    return report(*outcome.failure, common);
+  return outcome.refused.empty() ? exit_good : exit_refused;
 }
 
 void print_holdings(std::ostream& out, const admin::bots::stored_counts& holdings) {
@@ -158,7 +145,8 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   add_home(*move, call);
 
   auto* cancel = of_bots::add_subcommand(
-      bot, flags->bot, call, "cancel", "Cancel the suspended or failing invocation of an actor or a conversation",
+      bot, flags->bot, call, "cancel",
+      "Cancel the suspended or failing invocation of an actor or a conversation, or that of a dead letter",
       "signet bot cancel shop --actor order/17", [=, &call] { return cancel_invocation(*flags, call.flags); });
   cancel->add_option("NAME", flags->bot.bot, "Name of the bot")->required();
   cancel->add_option("--actor", flags->actor, "Cancel the invocation of this actor")
@@ -169,6 +157,10 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
                    "Cancel the invocation of this user's conversation (identity name, alias or permalink)")
       ->check(not_empty())
       ->option_text("WHO");
+  cancel->add_option("--letter", flags->bot.letter, "Resume the handler of this dead letter with a cancellation")
+      ->option_text("N");
+  cancel->add_flag("--force", flags->bot.force,
+                   "Also interrupt a compensation; with --letter, do not check that the current release matches");
   add_home(*cancel, call);
 
   auto* remove = of_bots::add_subcommand(

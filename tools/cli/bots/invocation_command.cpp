@@ -10,9 +10,12 @@
 namespace signet::cli {
 namespace {
 
+/// A search for finished invocations stops after it has read this many parts of the log without a match.
+constexpr int empty_log_pages_max = 32;
+
 struct invocation_flags : of_bots::bot_flags {
   admin::invocations::list_request filter;
-  std::string older_than;
+  std::string older_than, record;
 };
 
 result<admin::invocations::page> read_invocations(const invocation_flags& flags) {
@@ -22,6 +25,7 @@ result<admin::invocations::page> read_invocations(const invocation_flags& flags)
     return fail(age_s.error(), "--older-than: " + age_s.error().context);
   request.older_than_ms = std::uint64_t{*age_s} * 1'000;
   admin::invocations::page out;
+  int empty_pages = 0;
   do {
     const auto page = of_bots::ask(flags, admin::invocations::list, request);
     if (!page)
@@ -31,7 +35,8 @@ result<admin::invocations::page> read_invocations(const invocation_flags& flags)
     out.after = page->after;
     request.after = page->after.value_or("");
     request.limit -= static_cast<std::uint32_t>(page->invocations.size());
-  } while (out.after && request.limit > 0);
+    empty_pages += is_finished_state(request.state) && page->invocations.empty() ? 1 : 0;
+  } while (out.after && request.limit > 0 && empty_pages < empty_log_pages_max);
   return out;
 }
 
@@ -42,16 +47,38 @@ int list_invocations(const invocation_flags& flags, const common_flags& common) 
   if (common.json)
     std::cout << to_json_text(*page) << "\n";
   else if (page->invocations.empty())
-    std::cout << "no invocations match\n";
+    std::cout << "no invocations match" << (page->after ? " so far" : "") << "\n";
   else
     print_invocation_table(*page);
-  if (page->after && !common.json)
-    std::cout << "for the next page, add: --after " << harmless(*page->after) << "\n";
+  if (page->after)
+    of_bots::say_list_is_incomplete("invocations", "for the next page, add: --after " + *page->after);
   return exit_good;
 }
 
 auto ask_invocation(const invocation_flags& flags, std::uint64_t letter) {
   return of_bots::ask(flags, admin::invocations::show, {.actor = flags.user, .letter = letter});
+}
+
+int show_finished_invocation(const invocation_flags& flags, const common_flags& common) {
+  auto shown = of_bots::ask(flags, admin::invocations::show, {.record = flags.record});
+  if (!shown)
+    return report(shown.error(), common);
+  const auto contents = of_bots::ask(flags, admin::bots::contents, {.record = flags.record});
+  if (!contents)
+    return report(contents.error(), common);
+  shown->raw.update(contents->raw);
+  return of_bots::print_answer(shown, common, [&](const admin::invocations::details& details) {
+    print_invocation(details);
+    print_contents(*contents);
+  });
+}
+
+int show_selected_invocation(const invocation_flags& flags, const common_flags& common) {
+  if (!flags.record.empty())
+    return show_finished_invocation(flags, common);
+  if (flags.user.empty() && flags.letter == 0)
+    throw CLI::RequiredError{"ACTOR, --letter or --record"};
+  return of_bots::print_answer(ask_invocation(flags, flags.letter), common, print_invocation);
 }
 
 /// Whether it has ended. The order is repeated, because a turn that was ending may have begun another wait.
@@ -110,7 +137,9 @@ int kill_invocation(const invocation_flags& flags, const common_flags& common) {
 
 void add_invocation_filters(CLI::App& list, invocation_flags& flags) {
   list.add_option("BOT", flags.bot, "Name of the bot (default: all bots)");
-  list.add_option("--state", flags.filter.state, "running, calling, sleeping, waiting, retrying or dead")
+  list.add_option("--state", flags.filter.state,
+                  "running, calling, sleeping, waiting, retrying or dead; for the last 7 days also done, refused, "
+                  "cancelled or failed")
       ->option_text("STATE");
   list.add_option("--kind", flags.filter.kind, "Only actors of this kind; user selects conversations")
       ->option_text("KIND");
@@ -130,21 +159,19 @@ void add_invocation_filters(CLI::App& list, invocation_flags& flags) {
 
 void add_invocation_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<invocation_flags>();
-  auto* parent =
-      app.add_subcommand("invocation", "List, inspect and end the unfinished handlers of bots")->require_subcommand(1);
+  auto* parent = app.add_subcommand("invocation", "List, inspect and end the invocations of bots' handlers")
+                     ->require_subcommand(1);
   auto* list = of_bots::add_subcommand(
-      *parent, *flags, call, "list", "List invocations and dead letters, starting with those that have waited longest",
+      *parent, *flags, call, "list",
+      "List invocations and dead letters, starting with those that have waited longest or finished last",
       "signet invocation list shop --state retrying --older-than 1h",
       [flags, &call] { return list_invocations(*flags, call.flags); });
   add_invocation_filters(*list, *flags);
 
   auto* show = of_bots::add_subcommand(
-      *parent, *flags, call, "show", "Show what an invocation waits for, its last error and its journal",
-      "signet invocation show shop order/7", [flags, &call] {
-        if (flags->user.empty() && flags->letter == 0)
-          throw CLI::RequiredError{"ACTOR or --letter"};
-        return of_bots::print_answer(ask_invocation(*flags, flags->letter), call.flags, print_invocation);
-      });
+      *parent, *flags, call, "show",
+      "Show what an invocation waits for, its last error and its journal, or the input and result of a finished one",
+      "signet invocation show shop order/7", [flags, &call] { return show_selected_invocation(*flags, call.flags); });
   auto* kill = of_bots::add_subcommand(
       *parent, *flags, call, "kill", "Make a dead letter of an invocation, without resuming its handler",
       "signet invocation kill shop order/7", [flags, &call] { return kill_invocation(*flags, call.flags); });
@@ -154,6 +181,9 @@ void add_invocation_commands(CLI::App& app, invocation& call) {
         ->required(each == kill);
   }
   show->add_option("--letter", flags->letter, "Show this dead letter instead")->option_text("NUMBER");
+  show->add_option("--record", flags->record,
+                   "Show this finished invocation instead, as listed by signet invocation list")
+      ->option_text("RECORD");
 
   of_bots::add_subcommand(app, *flags, call, "console",
                           "Print a link to the console's pages on invocations; it works on this machine for 30 minutes",

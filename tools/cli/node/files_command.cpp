@@ -89,6 +89,8 @@ int check_files(const files_flags& flags, const common_flags& common) {
     std::cout << files_text(said->loss.recorded) << " recorded as lost; " << said->loss.remaining
               << " more without a copy\n";
   const auto& found = said->found;
+  if (const auto& listed = found.without_majority; common.json && listed.count > listed.files.size())
+    std::cerr << "signet: not all files are shown; repair or give up these, and repeat the command for the rest\n";
   const bool is_good = flags.token.empty() ? found.without_majority.count == 0 && found.bucket_problem.empty()
                                            : said->loss.remaining == 0;
   return is_good ? exit_good : exit_refused;

@@ -61,7 +61,7 @@ void show_status(const admin::node_status& picture, bool tree) {
               << " MiB" << (bucket->mode == "bucket" ? "" : "; new files are stored on the nodes' disks") << "\n";
   for (const auto& bot : picture.bots)
     std::cout << "  bot " << harmless(bot.name) << (bot.paused ? "  paused" : "") << "  turns "
-              << bot.turns << "  dead letters " << bot.dead_letters << "\n";
+              << bot.turns << "  dead letters " << bot.dead_letters << "  failed invocations " << bot.failed_invocations << "\n";
   for (const auto& problem : picture.problems)
     std::cout << "  " << paint(problem.urgent ? colour::red : colour::yellow, harmless(problem.what))
               << "; next: " << harmless(problem.next) << "\n";
