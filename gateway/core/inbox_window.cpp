@@ -1,6 +1,7 @@
 #include "gateway/core/inbox_window.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
+#include "gateway/core/late_replies.hpp"
 #include "messages/util/test_values.hpp"
 
 #include <cassert>
@@ -207,7 +208,8 @@ void inbox_window::finish_step(read_result done) {
   finish_saving(done.acknowledged);
   if (!done.progress.empty())
     consumers_.give_progress(done.progress);
-  take_messages(std::move(done.messages));
+  take_messages(done.messages);
+  keep_late_replies(context_, done.messages);
   if (!done.read || (done.is_at_end && !must_rewind_))
     report_end(done.read);
   sought_in_step_.clear();

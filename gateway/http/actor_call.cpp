@@ -1,6 +1,7 @@
 #include "gateway/http/actor_call.hpp"
 
 #include "gateway/accounts/credentials.hpp"
+#include "gateway/http/open_requests.hpp"
 #include "messages/entries/turn_span.hpp"
 #include "messages/util/base64.hpp"
 #include "messages/util/json_input.hpp"
@@ -9,8 +10,8 @@ namespace signet::gateway {
 namespace {
 
 struct reply_fields {
-  std::string type{}, text{}, base64{};
-  SIGNET_JSON_FIELDS(type, text, base64)
+  std::string id{}, type{}, text{}, base64{};
+  SIGNET_JSON_FIELDS(id, type, text, base64)
 };
 struct refusal_fields {
   std::string sentence{};
@@ -26,6 +27,24 @@ actor_outcome outcome_in(const std::string& reply_json) {
     return {reply.type == refusal_type ? refused : failed, read_json<refusal_fields>(parse_json(reply.text)).sentence};
   return {answered, reply.text + std::string{as_text(from_base64(reply.base64).value_or(bytes{}))},
           reply.type != "text"};
+}
+
+/// A reply that was stored when it arrived may still be in the inbox.
+void acknowledge_stored_reply(const exchange& at, const send_answer& answer) {
+  if (answer.fresh || answer.sent.reply.empty())
+    return;
+  if (const auto id = parse_message_id(read_json<reply_fields>(parse_json(answer.sent.reply)).id))
+    at.post(input::messages_acknowledged{{*id}, std::make_shared<handoff<status>>()});
+}
+
+void respond_to_call(const exchange& at, const send_answer& answer, const outcome_responder& respond) {
+  const bool is_wanted = at.is_wanted();
+  respond_with_reply(at, answer, [&] {
+    const bool is_taken = respond(answer, outcome_in(answer.sent.reply));
+    if (is_taken && is_wanted)
+      acknowledge_stored_reply(at, answer);
+    return is_taken;
+  });
 }
 
 } // namespace
@@ -59,8 +78,9 @@ status check_open_to_clients(const exchange& at, const actor_call& call, bool is
       .map_error(lookup_failure);
 }
 
-status call_actor(const exchange& at, const actor_call& call,
-                  const std::function<bool(const send_answer&, const actor_outcome&)>& respond) {
+status call_actor(const exchange& at, const actor_call& call, const outcome_responder& respond) {
+  if (call.is_kept_open)
+    share_late_reply(at, call);
   const auto pending = std::make_shared<pending_send>();
   const posted_at_exit finish{at, input::send_ended{pending}};
   if (call.wait.count() > 0)
@@ -70,7 +90,25 @@ status call_actor(const exchange& at, const actor_call& call,
       {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(call.request), {}, 0, {}}};
   at.post(input::send_submitted{pending, message, call.key});
   return await_answer(at, pending, call.key, call.wait).map([&](const send_answer& answer) {
-    respond_with_reply(at, answer, [&] { return respond(answer, outcome_in(answer.sent.reply)); });
+    if (call.is_kept_open && answer.sent.reply.empty())
+      remember_request(at, call, answer.sent, *pending);
+    respond_to_call(at, answer, respond);
+  });
+}
+
+status await_actor(const exchange& at, const actor_call& call, const outcome_responder& respond) {
+  const auto pending = std::make_shared<pending_send>();
+  const posted_at_exit finish{at, input::send_ended{pending}};
+  at.post(input::reply_awaited{pending, call.bot});
+  at.post(input::send_repeated{pending, call.key.value()});
+  const auto is_known = pending->is_key_known.take(in(cluster_timeout), [&] { return at.is_wanted(); });
+  if (!is_known)
+    return fail(ec::unavailable, "the account cannot be used now; try again later");
+  if (!*is_known)
+    return fail(ec::not_found, "this request has expired");
+  return await_answer(at, pending, call.key, call.wait).map([&](send_answer answer) {
+    answer.sent.is_repeat = false;
+    respond_to_call(at, answer, respond);
   });
 }
 

@@ -11,6 +11,7 @@ struct actor_call {
   actor_request request;
   std::chrono::seconds wait{};
   std::optional<deduplication_key> key{};
+  bool is_kept_open = false; ///< after status 202, the sender can ask for it by its id
 };
 
 struct actor_outcome {
@@ -26,9 +27,12 @@ status read_actor_request(const exchange& at, actor_request& into);
 status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type = true);
 /// The error for HTTP after a failure of the lookup_pool.
 error lookup_failure(const error& cause);
-/// Sends the request. `respond` returns whether the client has taken the response.
-status call_actor(const exchange& at, const actor_call& call,
-                  const std::function<bool(const send_answer&, const actor_outcome&)>& respond);
+/// Returns whether the client has taken the response.
+using outcome_responder = std::function<bool(const send_answer&, const actor_outcome&)>;
+/// Sends the request.
+status call_actor(const exchange& at, const actor_call& call, const outcome_responder& respond);
+/// Waits for the outcome of the earlier request that is stored under `call.key`.
+status await_actor(const exchange& at, const actor_call& call, const outcome_responder& respond);
 /// An answer as the body, a refusal as 422, and a failure as 500. `id` names the request's message, and may be empty.
 bool respond_with_outcome(const exchange& at, const actor_outcome& outcome, const std::string& id = {});
 

@@ -1,7 +1,9 @@
-// POST /v1/actors/{bot}/{kind}/{key}, GET /v1/queries/{bot}/{kind}/{key}/{name} and POST /hooks/{account}/{secret}
+// /v1/actors/{bot}/{kind}/{key} and the paths below it, GET /v1/queries/{bot}/{kind}/{key}/{name} and POST
+// /hooks/{account}/{secret}
 #include "clients/cpp/queries.hpp"
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/http/actor_call.hpp"
+#include "gateway/http/open_requests.hpp"
 #include "messages/util/actor_keys.hpp"
 
 namespace signet::gateway {
@@ -34,6 +36,13 @@ actor_outcome outcome_of_reply(const client_core::query_reply& reply) {
   return {reply.how == kind::refused ? actor_outcome::kind::refused : actor_outcome::kind::failed, reply.text};
 }
 
+outcome_responder respond_as_request(const exchange& at, const permalink& bot) {
+  return [&at, bot](const send_answer& answer, const actor_outcome& outcome) {
+    return outcome.how < actor_outcome::kind::refused ? respond_accepted(at, bot, answer)
+                                                      : respond_with_outcome(at, outcome, answer.sent.link.hex());
+  };
+}
+
 } // namespace
 
 status send_to_actor(const exchange& at, const std::string&) {
@@ -46,17 +55,36 @@ status send_to_actor(const exchange& at, const std::string&) {
   call->request.confirm = at.request.query.contains("wait");
   if (call->request.confirm) // status 200 then always means that the handler has replied
     call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1});
-  const auto respond = [&](const send_answer& answer, const actor_outcome& outcome) {
-    return outcome.how < actor_outcome::kind::refused ? respond_accepted(at, call->bot, answer)
-                                                      : respond_with_outcome(at, outcome, answer.sent.link.hex());
-  };
+  call->is_kept_open = call->request.confirm;
   return read_actor_request(at, call->request)
       .and_then([&] { return add_idempotency_key(at, *call); })
       .and_then([&] {
         // The error of the check would say that nothing was sent, which is not true of a repeat.
         return call->key && is_key_known(at, call->key->name) ? status{} : check_open_to_clients(at, *call);
       })
-      .and_then([&] { return call_actor(at, *call, respond); });
+      .and_then([&] { return call_actor(at, *call, respond_as_request(at, call->bot)); });
+}
+
+status fetch_request(const exchange& at, const std::string& id) {
+  const auto wait = at.request.allow_parameters({"wait"}).and_then([&] { return at.wait_time(); });
+  auto call = wait.and_then([&](auto) { return find_addressed_actor(at, ""); });
+  const auto key = call.and_then([&](const actor_call& to) { return find_request(at, to, id); });
+  if (!key)
+    return tl::make_unexpected(key.error());
+  call->key = *key;
+  call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1}); // the inbox must be read
+  return await_actor(at, *call, respond_as_request(at, call->bot));
+}
+
+status cancel_request(const exchange& at, const std::string& action) {
+  if (action != "cancel")
+    return fail(ec::not_found, "there is no such path; GET /openapi.json describes them all");
+  const auto& id = at.request.path[5];
+  auto call = at.request.allow_parameters({}).and_then([&] { return find_addressed_actor(at, ""); });
+  if (const auto key = call.and_then([&](const actor_call& to) { return find_request(at, to, id); }); !key)
+    return tl::make_unexpected(key.error());
+  call->request.cancel = id;
+  return call_actor(at, *call, [&](const send_answer&, const actor_outcome&) { return respond_with_outcome(at, {}); });
 }
 
 status query_actor(const exchange& at, const std::string& name) {

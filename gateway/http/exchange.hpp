@@ -78,6 +78,8 @@ status read_inbox(const exchange& at, const std::string&);
 status acknowledge_messages(const exchange& at, const std::string& ids);
 status download_file(const exchange& at, const std::string& token);
 status send_to_actor(const exchange& at, const std::string&);
+status fetch_request(const exchange& at, const std::string& id);
+status cancel_request(const exchange& at, const std::string& action);
 status query_actor(const exchange& at, const std::string& name);
 /// The secret must belong to a hook of the account.
 status take_hook(const exchange& at, const std::string& secret);

@@ -18,11 +18,13 @@ struct account_route {
   std::size_t arguments;
   route_handler answer;
 };
-constexpr std::array<account_route, 6> account_routes{{{"POST", "messages", 1, send_message},
+constexpr std::array<account_route, 8> account_routes{{{"POST", "messages", 1, send_message},
                                                        {"GET", "inbox", 0, read_inbox},
                                                        {"DELETE", "inbox", 1, acknowledge_messages},
                                                        {"GET", "files", 1, download_file},
                                                        {"POST", "actors", 3, send_to_actor},
+                                                       {"GET", "actors", 4, fetch_request},
+                                                       {"POST", "actors", 5, cancel_request},
                                                        {"GET", "queries", 4, query_actor}}};
 
 /// Answers with 405 otherwise.

@@ -22,15 +22,14 @@ result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& p
   return std::move(*sent);
 }
 
-/// A repeat of the request gets the same reply, although it is acknowledged.
+} // namespace
+
 void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
   at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
     put_reply(txn, at.user.config->id, key.name,
               {id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json});
   });
 }
-
-} // namespace
 
 bool is_key_known(const exchange& at, const std::string& name) {
   const auto answer = std::make_shared<handoff<bool>>();

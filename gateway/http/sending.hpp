@@ -8,6 +8,9 @@ namespace signet::gateway {
 /// Whether a message with this key is accepted or in progress.
 bool is_key_known(const exchange& at, const std::string& name);
 
+/// A repeat of the request gets the same reply, although it is acknowledged.
+void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json);
+
 struct send_answer {
   send_outcome sent; ///< its `reply` is JSON, or empty if none has come
   bool has_waited = false;

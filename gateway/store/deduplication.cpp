@@ -31,8 +31,8 @@ std::optional<bytes> find_expired_key(const storage::read_txn& txn, wall_ms now)
   return out;
 }
 
-std::uint64_t end_of_new_key() {
-  return value(client_core::local_time()) + std::chrono::milliseconds{idempotency_key_lifetime}.count();
+std::uint64_t end_of_new_key(std::chrono::hours lifetime = idempotency_key_lifetime) {
+  return value(client_core::local_time()) + std::chrono::milliseconds{lifetime}.count();
 }
 
 bytes expiry_key(std::uint64_t time_ms, bytes_view key) {
@@ -52,6 +52,22 @@ std::optional<std::string> find_reply(const storage::read_txn& txn, bytes_view k
   return expires == 0 || value(now) < expires ? std::optional{std::string{as_text(fields.rest())}} : std::nullopt;
 }
 
+/// `found`: the row of the key.
+std::vector<row_change> rows_of_reply(const storage::read_txn& txn, const bytes& key, bytes_view found,
+                                      const stored_reply& reply) {
+  constexpr auto put = row_change::kind::put;
+  auto accepted = to_bytes(found.first(accepted_key_bytes));
+  append(accepted, as_bytes(reply.id));
+  auto row = to_bytes(reply.author.view());
+  append_u64(row, value(reply.expires));
+  append(row, as_bytes(reply.json));
+  std::vector<row_change> out{{put, table::keys, key, std::move(accepted)}, {put, table::replies, key, std::move(row)}};
+  const auto expiry = expiry_key(value(reply.expires), key);
+  if (value(reply.expires) != 0 && value(reply.expires) < end_of_new_key() && !txn.get(table::key_expiry, expiry))
+    out.push_back({put, table::key_expiry, expiry, to_bytes(as_bytes(only_reply))});
+  return out;
+}
+
 } // namespace
 
 deduplication_key idempotency_key(const account_config& account, std::string_view header, const digest& fingerprint) {
@@ -66,6 +82,11 @@ bool is_packet_key(const deduplication_key& key) { return key.name.starts_with(p
 
 deduplication_key will_key(const account_config& account, std::uint64_t number) {
   return {header_kind + std::string{as_text(keyed_hash(account, "will", {std::to_string(number)}).view())}, {}};
+}
+
+std::string request_key_name(const account_config& account, const permalink& bot, const link& request) {
+  const auto hashed = keyed_hash(account, "request id", {as_text(bot.view()), as_text(request.view())});
+  return header_kind + std::string{as_text(hashed.view())};
 }
 
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key) {
@@ -100,10 +121,11 @@ std::optional<accepted_key> find_key(const storage::read_txn& txn, const account
   return out;
 }
 
-void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what) {
+void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what,
+             std::chrono::hours lifetime) {
   const auto key = row_key(account, as_bytes(name));
   if (name.front() == header_kind && !txn.get(table::keys, key))
-    txn.put(table::key_expiry, expiry_key(end_of_new_key(), key), {});
+    txn.put(table::key_expiry, expiry_key(end_of_new_key(lifetime), key), {});
   auto row = to_bytes(what.fingerprint.view());
   append(row, what.link.view());
   row.push_back(what.is_private ? 1 : 0);
@@ -115,16 +137,30 @@ void put_reply(storage::write_txn& txn, const account_id& account, const std::st
   const auto found = txn.get(table::keys, key);
   if (!found || found->size() < accepted_key_bytes)
     return;
-  auto accepted = to_bytes(row_reader{*found}.take(accepted_key_bytes));
-  append(accepted, as_bytes(reply.id));
-  txn.put(table::keys, key, accepted);
-  auto row = to_bytes(reply.author.view());
-  append_u64(row, value(reply.expires));
-  append(row, as_bytes(reply.json));
-  txn.put(table::replies, key, row);
-  const auto expiry = expiry_key(value(reply.expires), key);
-  if (value(reply.expires) != 0 && value(reply.expires) < end_of_new_key() && !txn.get(table::key_expiry, expiry))
-    txn.put(table::key_expiry, expiry, as_bytes(only_reply));
+  apply_changes(txn, rows_of_reply(txn, key, *found, reply));
+}
+
+void copy_reply(storage::write_txn& txn, const account_id& account, const std::string& from, const std::string& to) {
+  const auto key = row_key(account, as_bytes(from));
+  const auto accepted = txn.get(table::keys, key);
+  const auto found = find_row(txn, table::replies, key);
+  if (!accepted || accepted->size() <= accepted_key_bytes || !found)
+    return;
+  row_reader fields{*found};
+  put_reply(txn, account, to,
+            {std::string{as_text(accepted->subspan(accepted_key_bytes))}, fields.fixed<permalink>(),
+             wall_ms{fields.number()}, std::string{as_text(fields.rest())}});
+}
+
+std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,
+                                        const std::string& name, const std::function<stored_reply()>& reply) {
+  const auto key = row_key(account, as_bytes(name));
+  const auto found = txn.get(table::keys, key);
+  if (!found || found->size() != accepted_key_bytes)
+    return {};
+  auto out = rows_of_reply(txn, key, *found, reply());
+  out.push_back({row_change::kind::put, table::key_expiry, expiry_key(end_of_new_key(), key)});
+  return out;
 }
 
 bytes packet_keys_of(const account_id& account, std::uint64_t session, std::optional<std::uint16_t> packet) {

@@ -15,7 +15,7 @@
 
 namespace signet::gateway {
 
-inline constexpr std::chrono::hours idempotency_key_lifetime{24};
+inline constexpr std::chrono::hours idempotency_key_lifetime{24}, open_request_lifetime{30 * 24};
 
 struct deduplication_key {
   std::string name;
@@ -27,6 +27,8 @@ deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const 
 bool is_packet_key(const deduplication_key& key);
 /// It is stored, and expires, like an idempotency key.
 deduplication_key will_key(const account_config& account, std::uint64_t number);
+/// The name under which a request to an actor is stored after status 202, so that its sender can ask for it by its id.
+std::string request_key_name(const account_config& account, const permalink& bot, const link& request);
 
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key);
 std::uint64_t submission_in(std::string_view tag);
@@ -41,7 +43,8 @@ struct accepted_key {
 };
 std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name,
                                      wall_ms now);
-void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what);
+void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what,
+             std::chrono::hours lifetime = idempotency_key_lifetime);
 
 struct stored_reply {
   std::string id;
@@ -51,6 +54,12 @@ struct stored_reply {
 };
 /// It does nothing unless the key is accepted.
 void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply);
+/// Gives the key `to` the reply of the key `from`, if that has one.
+void copy_reply(storage::write_txn& txn, const account_id& account, const std::string& from, const std::string& to);
+/// The rows that put_reply() would write, and one with which the key then ends like a new idempotency key. Empty: the
+/// key is unknown or has its reply.
+std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,
+                                        const std::string& name, const std::function<stored_reply()>& reply);
 
 /// Prefixes in `keys`. In the rows of the first one, a session token follows it.
 bytes packet_keys_of(const account_id& account);

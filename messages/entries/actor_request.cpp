@@ -34,7 +34,10 @@ status check_actor_request(const actor_request& request) {
   constexpr std::size_t headers_max = 32;
   if (request.callback.empty() && !is_requested_actor(request.actor))
     return fail(ec::configuration, "an actor is named KIND/KEY, and its key must be one line of at most 128 bytes");
-  if (request.callback.empty() && (request.type.empty() || !is_request_line(request.type, request_name_bytes_max)))
+  if (request.cancel && (!link::parse(*request.cancel) || !request.callback.empty() || !request.type.empty()))
+    return fail(ec::configuration, "a cancellation names an actor and the link of a request, and has no type");
+  if (request.callback.empty() && !request.cancel &&
+      (request.type.empty() || !is_request_line(request.type, request_name_bytes_max)))
     return fail(ec::configuration, "the type must be one line of 1 to 128 bytes");
   auto size = request.body.size();
   for (const auto& [name, text] : request.headers) {

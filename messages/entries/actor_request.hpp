@@ -23,8 +23,9 @@ struct actor_request_fields {
   std::string callback{}; ///< a token, which replaces `actor` and `type`
   std::map<std::string, std::string> headers{};
   std::string traceparent{};
-  bool confirm = false; ///< an empty answer also gets a response
-  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm)
+  bool confirm = false;                ///< an empty answer also gets a response
+  std::optional<std::string> cancel{}; ///< the link of the sender's earlier request to `actor`; it replaces `type`
+  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm, cancel)
 };
 struct actor_request : actor_request_fields {
   std::string body{};

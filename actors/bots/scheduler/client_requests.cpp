@@ -2,6 +2,7 @@
 
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/request_calls.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
 #include "storage/views/level.hpp"
@@ -53,6 +54,8 @@ public:
 
   void forward(const bots::message_arrived& message) {
     const auto request = parse_actor_request(message.body);
+    if (request && request->cancel)
+      return cancel(request->actor, link::parse(*request->cancel).value());
     const auto actor = request.and_then([&](const actor_request& parsed) { return find_actor(parsed); });
     if (!actor) {
       const auto& why = actor.error();
@@ -129,6 +132,13 @@ public:
 
 private:
   bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
+
+  /// Nothing is sent if the request has ended, so a client can reach only the actors that work for it.
+  void cancel(const std::string& actor, const link& request) {
+    if (const auto call = find_call_of_request(context_, queue_, turn_.user, id_of_actor(actor), request))
+      send(actor, {mail_head::kind::refusal, *call}, {.type = "text", .cancels = true});
+    end(turn_span::role::request);
+  }
 
   result<std::string> find_actor(const actor_request& request) {
     if (request.callback.empty())

@@ -6,6 +6,8 @@
 //   actor          answers, refuses or fails as for any call
 //   conversation   sends the outcome as a reply to the message
 //
+// A client cancels a request by its link. Its conversation then cancels that call, as an actor would.
+//
 // A callback travels as a refusal, because answers overtake the mail that waits behind a suspended handler. The actor
 // removes the callback's timer, tells itself the signal, and answers, all in one turn.
 
