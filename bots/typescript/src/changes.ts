@@ -8,7 +8,7 @@ const OVERHEAD_BYTES = { turn: 512, message: 512, person: 32, timer: 64, mail: 1
 
 const bytesOf = (text = ''): number => Buffer.byteLength(text)
 
-/** What a handler has done in one turn. A refusal discards all of it. An addition that exceeds a limit throws, and changes nothing. */
+/** What a handler has done in one turn. An addition that exceeds a limit throws, and changes nothing. */
 export class Changes {
   readonly seals = new Set<number>()
   /** Set once the handler has read or written the state. */

@@ -3,7 +3,7 @@ import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './
 import { createCallback } from './callbacks.js'
 import { checkMail } from './changes.js'
 import { Diagnostics } from './diagnostics.js'
-import { BotError, placeOfCaller } from './errors.js'
+import { BotError, Refused, placeOfCaller } from './errors.js'
 import type { Execution } from './execution.js'
 import { decodeKey, type Key } from './keys.js'
 import { LIMITS, checkLimit } from './limits.js'
@@ -20,7 +20,7 @@ import { Table } from './table.js'
 import { tellMany, type Keys } from './tell-many.js'
 import { toUnicode } from './unicode.js'
 import { toMilliseconds } from './values.js'
-import { Call, Wait, type Results } from './wait.js'
+import { Call, Signal, Wait, type Results } from './wait.js'
 
 const DAY = 86_400_000
 
@@ -192,10 +192,14 @@ export class Context<State = unknown> {
     sendMessage(this.#execution, this.user, composeObject('Verification', { what: link, how }))
   }
 
-  /** Ends the handler, rolls back this turn and tells the sender why. Catching the exception does not prevent that. */
+  /**
+   * Throws Refused, which refuses the message, mail, answer or signal that has just arrived: this turn is undone, and its
+   * sender is told. After an answer or a signal, the handler waits again. After any other wait, the turn counts, and the
+   * handler may compensate before it ends.
+   */
   refuse(sentence: string): never {
     this.#execution.checkUsable()
-    this.#execution.end({ kind: 'refused', sentence })
+    this.#execution.refuse(new Refused(sentence))
   }
 
   /** Refuses the input unless the condition holds. */
@@ -327,12 +331,12 @@ export class Context<State = unknown> {
   }
 
   /** Awaiting it gives the text or JSON value of the next tell or call of this type, which may already be in the mailbox. */
-  signal<T = unknown>(type: string): Call<T> {
+  signal<T = unknown>(type: string): Signal<T> {
     if (!this.#execution.now.actor) throw new BotError('only an actor receives signals; in a conversation, use c.ask')
     if (typeof type !== 'string' || !type)
       throw new BotError("c.signal takes the type of a mail, as in c.signal('Decide')")
     checkLimit(LIMITS.typeBytes, Buffer.byteLength(type))
-    return new Call(this.#execution, new Member(Infinity, { signal: type }))
+    return new Signal(this.#execution, new Member(Infinity, { signal: type }))
   }
 
   /** A secret URL that works once, while this invocation runs. `c.signal(type)` gives the JSON value that is posted to it. */

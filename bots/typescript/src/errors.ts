@@ -18,19 +18,49 @@ export class FinalError extends BotError {
   }
 }
 
-/** A wait has failed. A handler that does not catch this error refuses its own input with the same sentence. */
+/** What an operator may have to know about a wait that has failed. */
+export interface FailureOrigin {
+  /** What has failed, without its content. */
+  subject: string
+  /** The work has timed out or run out of attempts, so its outcome is unknown. */
+  isGivenUp: boolean
+  /** It has ended a wait for steps or calls that came after another failure. */
+  followsFailure?: boolean
+}
+
+/**
+ * A wait has failed. If this error leaves the handler, the sender is refused with the same sentence. If nobody can act on
+ * that, it becomes a dead letter.
+ */
 export class CallFailed extends Error {
   override readonly name = 'CallFailed'
   /** The deadline or the timeout has passed, so the outcome is unknown. */
   readonly late: boolean
   /** The wait was interrupted by a cancellation. */
   readonly cancelled: boolean
+  /** @internal It is absent unless a wait has thrown this error. */
+  origin?: FailureOrigin
 
   constructor(sentence: string, { late = false, cancelled = false } = {}) {
     super(sentence)
     this.late = late
     this.cancelled = cancelled
   }
+}
+
+export function failureOf(
+  subject: string,
+  sentence: string,
+  { late = false, cancelled = false, isGivenUp = false } = {}
+): CallFailed {
+  return Object.assign(new CallFailed(sentence, { late, cancelled }), {
+    origin: { subject, isGivenUp: isGivenUp || late }
+  })
+}
+
+/** Thrown by `c.refuse` and `c.validate`. Catch it only to compensate, and then throw it again. */
+export class Refused extends Error {
+  override readonly name = 'Refused'
 }
 
 /** Returns a function that gives the file and line from which `callee` is being called now. */

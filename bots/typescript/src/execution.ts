@@ -1,6 +1,6 @@
 // One run of a handler: from its first line, through the recorded turns, to the end of the current turn.
 //
-// A turn never ends by an exception that the handler could catch. The outcome is recorded here, and the promise that the
+// A handler cannot catch its way out of a suspension. The outcome is recorded here, and the promise that the
 // handler awaits stays pending. Unless the node has asked to cache the handler, the garbage collector then removes it.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { setImmediate as nextTask } from 'node:timers/promises'
@@ -9,12 +9,12 @@ import { Checkpoints } from './checkpoints.js'
 import { Diagnostics } from './diagnostics.js'
 import { EarlierStates } from './earlier-states.js'
 import { EffectScope } from './effect-scope.js'
-import { BotError, CallFailed, FinalError, describeError } from './errors.js'
-import { FailedWaits } from './failed-waits.js'
+import { BotError, CallFailed, FinalError, Refused, describeError } from './errors.js'
 import { findDifference, fingerprintOf } from './fingerprint.js'
 import { Group, type Plan } from './group.js'
 import { MOVED_RECORD, findRepeatable, isContinuation, type PastTurn } from './journal.js'
 import { LIMITS, checkLimit } from './limits.js'
+import { CONTRACT_OF_OUTCOMES } from './protocol.js'
 import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
 import { findSetting, RecordedSettings } from './recorded-settings.js'
 import { readRows } from './row-socket.js'
@@ -25,7 +25,7 @@ import type { TurnValues } from './turn-values.js'
 export type Outcome =
   | { kind: 'ended'; returned: unknown }
   | { kind: 'suspended'; journal: Suspension }
-  | { kind: 'refused'; sentence: string; cancelled?: boolean }
+  | { kind: 'refused'; reason: Refused | CallFailed }
   /** `origin` has the line at which a read fails if it exceeds the node's limit. */
   | { kind: 'demands'; demand: Demand; origin?: FinalError }
   | ({ kind: 'failed' } & Failure)
@@ -64,6 +64,10 @@ export class Execution {
   mustRestart = false
   isStarting = false
   turnsSeen = 1
+  /** What the last wait has thrown. */
+  lastFailure?: CallFailed
+  /** In an earlier turn, since the person's last message. */
+  hasRepliedToPerson = false
   readonly unawaited = new Set<object>()
   readonly runningSteps = new Set<Diagnostics | undefined>()
   /** Only while the node checks a journal: the number of steps of each name. */
@@ -86,7 +90,8 @@ export class Execution {
   #hasBlocked = false
   #hasUsedSystemValues = false
   #queue?: Promise<void>
-  readonly #failedWaits = new FailedWaits()
+  /** A wait has failed or the handler has refused, so later work may be a compensation. */
+  #hasFailed = false
   readonly #effects: Promise<unknown>[] = []
 
   constructor(
@@ -115,6 +120,15 @@ export class Execution {
   get person(): string | undefined {
     const isConversation = !this.now.actor && !this.now.query
     return isConversation ? this.now.user : this.cause.mail?.about || undefined
+  }
+
+  get hasOutcomes(): boolean {
+    return (this.now.contract ?? 1) >= CONTRACT_OF_OUTCOMES
+  }
+
+  /** Whether this turn has brought the input of the handler, or the answer to its question. */
+  get hasNewInput(): boolean {
+    return this.turnsSeen === 1 || this.step.request.message !== undefined
   }
 
   /** The changes of this step, for an operation that adds to them. */
@@ -224,6 +238,14 @@ export class Execution {
     throw new TurnEnded()
   }
 
+  /** A turn that is undone has nothing to compensate, so its refusal counts whatever the handler does next. */
+  refuse(reason: Refused): never {
+    this.step.refusal = reason
+    this.#hasFailed = true
+    if (!this.replayed && (this.hasNewInput || this.step.signal)) this.#record({ kind: 'refused', reason })
+    throw reason
+  }
+
   fail(message: string): never {
     this.end({ kind: 'failed', error: new BotError(message) })
   }
@@ -315,12 +337,11 @@ export class Execution {
         await (drained = this.#queue)
         await nextTask()
       } while (drained !== this.#queue)
-      this.#record({ kind: 'ended', returned })
-    } catch (uncaught) {
-      const error = this.#failedWaits.escalate(uncaught)
-      if (error instanceof CallFailed)
-        this.#record({ kind: 'refused', sentence: error.message, cancelled: error.cancelled })
-      else this.#record({ kind: 'failed', error })
+      const reason = this.step.refusal
+      this.#record(reason ? { kind: 'refused', reason } : { kind: 'ended', returned })
+    } catch (error) {
+      const isRefusal = error instanceof CallFailed || error instanceof Refused
+      this.#record(isRefusal ? { kind: 'refused', reason: error } : { kind: 'failed', error })
     }
   }
 
@@ -358,6 +379,7 @@ export class Execution {
   /** Starts a wait, and gives it the events that the journal and the current turn hold. Suspends if they do not end it. */
   async #follow(plan: Plan): Promise<unknown> {
     this.#isWaiting = false
+    this.lastFailure = undefined
     if (plan.mode === 'all' && plan.members.length === 0) return []
     if (this.now.check) this.#countSteps(plan)
     const group = new Group(plan, this.step.request)
@@ -373,7 +395,10 @@ export class Execution {
     if (this.replayed) this.#checkReplay(this.replayed, group.awaits, fingerprint)
     const keeps_state = this.step.stateBefore !== this.#knownState
     let update: Omit<Suspension, 'awaits'> = { fingerprint, keeps_state, resumable: true }
+    const mayCompensate = this.#hasFailed && group.awaitsWork
+    this.#noteReplies(plan)
     for (;;) {
+      if (mayCompensate && this.hasOutcomes) update.shielded = true
       const isLastTurn = this.#position === this.#past.length - (this.now.step === undefined ? 0 : 1)
       if (isLastTurn) await this.#suspend(plan, Object.assign(group.suspension(this.openTo), update))
       if (this.#takeNextTurn(group)) break
@@ -382,7 +407,29 @@ export class Execution {
     }
     this.step.setCancels(group.close())
     if (this.step.request.message) this.cause = this.step.request
-    return this.#failedWaits.watch(plan.members, () => group.result())
+    if (this.hasOutcomes) this.step.signal = group.findLoneSignal(this.step.request)
+    return this.#resultOf(group, mayCompensate)
+  }
+
+  #resultOf(group: Group, followsFailure: boolean): unknown {
+    try {
+      return group.result()
+    } catch (error) {
+      if (error instanceof Refused) this.refuse(error)
+      if (error instanceof CallFailed && error.origin) {
+        error.origin.followsFailure = followsFailure
+        this.lastFailure = error
+        this.#hasFailed = true
+      }
+      throw error
+    }
+  }
+
+  /** The answer to a question is awaited like a new message. */
+  #noteReplies({ mode }: Plan): void {
+    const { person, step } = this
+    this.hasRepliedToPerson =
+      mode !== 'ask' && (this.hasRepliedToPerson || step.changes.sent.some(({ to }) => to === person))
   }
 
   #countSteps({ members }: Plan): void {

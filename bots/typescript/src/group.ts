@@ -1,5 +1,5 @@
 // The progress of one wait, from the turn that starts it to the turn that ends it: docs/reference/bot-protocol/journals.md.
-import { CallFailed } from './errors.js'
+import { failureOf, type CallFailed } from './errors.js'
 import { GroupCalls, countUp } from './group-calls.js'
 import type { Member, MemberOutcome } from './member.js'
 import { idempotencyKey } from './outside.js'
@@ -13,7 +13,7 @@ import {
   WAITS_MAX,
   addressOf
 } from './protocol.js'
-import type { Cause, Mail, Suspension, TurnRequest, WantedStep } from './protocol.js'
+import type { Mail, Suspension, TurnRequest, WantedStep } from './protocol.js'
 
 export interface Plan {
   mode: 'one' | 'all' | 'first' | 'ask'
@@ -23,16 +23,17 @@ export interface Plan {
   timeout?: number
 }
 
-const late = () => new CallFailed(LATE_SENTENCE, { late: true })
+const late = (subject: string) => failureOf(subject, LATE_SENTENCE, { late: true })
+const latestFirst = (members: Member[]) => [...members].sort((left, right) => left.due - right.due).reverse()
 
 /** Each answer costs the same, however large the group is. */
 export class Group {
   readonly #plan: Plan
   readonly #began: number
-  readonly #timeoutDue: number
+  #timeoutDue: number
   readonly #calls: GroupCalls
   /** The earliest is last, and that one is unfinished. */
-  readonly #byDeadline: Member[]
+  #byDeadline: Member[]
   readonly #signals = new Map<string, Member[]>()
   readonly #unstartedSteps: WantedStep[] = []
   #newSteps: WantedStep[] = []
@@ -56,7 +57,7 @@ export class Group {
       this.#unstartedSteps.push({ index, name: step.name, ...step.policy })
     }
     this.#calls = new GroupCalls(plan.members, start.number + (plan.mode === 'first' ? RACING : 0))
-    this.#byDeadline = [...plan.members].sort((left, right) => left.due - right.due).reverse()
+    this.#byDeadline = latestFirst(plan.members)
   }
 
   get awaits(): string {
@@ -75,6 +76,11 @@ export class Group {
   /** A changed setting could give the outcome of one such member to another. */
   get needsRecordedSettings(): boolean {
     return this.#calls.isLarge || this.#plan.members.some(({ step, signal }) => step ?? signal)
+  }
+
+  /** It ends only with steps or calls, so it may belong to a compensation. */
+  get awaitsWork(): boolean {
+    return this.#signals.size === 0 && this.#plan.members.some(({ step, mail }) => step ?? mail)
   }
 
   get hasEnded(): boolean {
@@ -112,13 +118,21 @@ export class Group {
     }
   }
 
-  receive({ mail, timer }: Cause): void {
+  receive({ mail, timer, again }: TurnRequest): void {
     const isCancellingCalls = this.#interruption && this.#calls.isLarge
-    if (mail?.cancelled) this.#interruption = new CallFailed(CANCELLED_SENTENCE, { cancelled: true })
+    if (mail?.cancelled)
+      this.#interruption = failureOf(this.#unfinishedSubject, CANCELLED_SENTENCE, { cancelled: true })
     else if (isCancellingCalls && mail?.kind !== 'answer') return
     else if (mail) this.#receiveAnswer(mail)
     else if (timer) this.#expire(timer.due_ms)
     else this.#hasMessage = true
+    if (again && !this.#interruption && this.#plan.mode !== 'first') this.#restartFailedSteps()
+  }
+
+  /** Returns the mail that has ended the wait, if that is a signal and its whole result. */
+  findLoneSignal({ mail }: TurnRequest): Mail | undefined {
+    const { mode, members } = this.#plan
+    return mail?.actor === SIGNAL_SENDER && (mode !== 'all' || members.length === 1) ? mail : undefined
   }
 
   /** Durations may have changed, so the journal decides at which deadline a recorded wait has ended. */
@@ -128,7 +142,7 @@ export class Group {
 
   /** Ends the unfinished members, and returns the mail that cancels their calls. */
   close(): Mail[] {
-    for (const member of this.#plan.members) member.outcome ??= { failure: this.#interruption ?? late() }
+    for (const member of this.#plan.members) member.outcome ??= { failure: this.#interruption ?? late(member.subject) }
     return this.#calls.cancel()
   }
 
@@ -150,6 +164,23 @@ export class Group {
     return this.#plan.mode === 'first' ? this.#winner !== undefined : this.#byDeadline.length === 0
   }
 
+  get #unfinishedSubject(): string {
+    const { members } = this.#plan
+    const unfinished = members.filter(({ outcome }) => !outcome)
+    return (unfinished.find(({ step, mail }) => step ?? mail) ?? unfinished[0] ?? members[0])?.subject ?? 'a question'
+  }
+
+  /** An operator has decided so, perhaps long after the timeout of the wait. */
+  #restartFailedSteps(): void {
+    for (const [index, member] of this.#plan.members.entries()) {
+      if (!member.step || !member.outcome?.failure) continue
+      member.outcome = member.received = undefined
+      this.#unstartedSteps.push({ index, name: member.step.name, ...member.step.policy })
+      this.#timeoutDue = Infinity
+    }
+    this.#byDeadline = latestFirst(this.#plan.members.filter(({ outcome }) => !outcome))
+  }
+
   #shapeOf({ mail, step, signal }: Member): string {
     if (!mail) return step ? `step ${step.name}` : signal ? `signal ${signal}` : 'sleep'
     // The calls of a large group are not in the mail of the first turn.
@@ -167,8 +198,8 @@ export class Group {
     const first = this.#plan.mode === 'first' ? this.#plan.members.find((member) => member.due <= due) : undefined
     this.#winner ??= first
     for (let member; (member = this.#byDeadline.at(-1)) && member.due <= due; )
-      this.#settle(member, member.mail ? { failure: late() } : {})
-    if (!this.#isComplete && this.#timeoutDue <= due) this.#interruption = late()
+      this.#settle(member, member.mail ? { failure: late(member.subject) } : {})
+    if (!this.#isComplete && this.#timeoutDue <= due) this.#interruption = late(this.#unfinishedSubject)
   }
 
   #receiveAnswer(answer: Mail): void {

@@ -1,10 +1,16 @@
 import { isGeneratorFunction } from 'node:util/types'
 import { readClientEntries, type ClientEntry, type OpenToClients } from './clients.js'
 import type { Context, QueryContext } from './context.js'
-import { Diagnostics } from './diagnostics.js'
 import { BotError, placeOfCaller } from './errors.js'
 import { checkOptions } from './options.js'
-import { isCallbackTimer, LATE_SENTENCE, type FailureRule, type Mail, type TurnRequest } from './protocol.js'
+import {
+  isCallbackTimer,
+  LATE_SENTENCE,
+  NOTICE_TYPES,
+  type FailureRule,
+  type Mail,
+  type TurnRequest
+} from './protocol.js'
 import { checkName } from './table.js'
 
 /** A handler may be async. It answers a call with `c.reply`; returning a value instead fails the turn. */
@@ -42,9 +48,13 @@ interface Route<State> {
 
 const skip = { handler: (): void => {} }
 
-function reportUnhandled(type: string): void {
-  if (Diagnostics.current?.isVerbose)
-    console.warn(`warning: no handler takes a message of type '${type}', so it was skipped`)
+function refuseWith(sentence: string): { handler: (c: Pick<Context, 'refuse'>) => never } {
+  return { handler: (c) => c.refuse(sentence) }
+}
+
+/** No fix of a bug would let this call in, so its caller is not left waiting. */
+function refuseStranger(c: Pick<Context, 'mail' | 'refuse'>): void {
+  if (c.mail?.kind === 'call') c.refuse('This actor is not open to your bot.')
 }
 
 function failWith(message: string): { handler: () => never } {
@@ -122,7 +132,7 @@ export class Kind<State = unknown> {
     const { handler, options, place } = this.#find(first)
     const attempts = options?.attempts ?? this.#options.attempts ?? ofBot.attempts
     const retry_ms = options?.retryFor ?? this.#options.retryFor ?? ofBot.retryFor ?? (attempts ? 0 : 12 * 3_600_000)
-    const deadLetterHandler = this.#isUnauthorized(first.mail?.bot) ? undefined : this.#deadLetterHandler
+    const deadLetterHandler = this.#isUnauthorized(first.mail?.bot) ? refuseStranger : this.#deadLetterHandler
     return {
       handler: now.given_up === undefined ? handler : (deadLetterHandler ?? skip.handler),
       place,
@@ -139,8 +149,7 @@ export class Kind<State = unknown> {
     const routes = this.#routes
     if (query) return { handler: this.#queries.get(query) ?? failWith(`there is no query ${query}`).handler }
     if (mail) return this.#findForMail(mail, now_ms)
-    if (message)
-      return routes.get(message.type) ?? routes.get('message') ?? { handler: () => reportUnhandled(message.type) }
+    if (message) return this.#findForMessage(message.type)
     if (presence) return routes.get(presence.online ? 'online' : 'offline') ?? skip
     if (!timer) return routes.get('sealed') ?? skip
     if (isCallbackTimer(timer.name)) return skip // A callback has expired.
@@ -149,13 +158,20 @@ export class Kind<State = unknown> {
     )
   }
 
+  #findForMessage(type: string): Route<State> {
+    const route = this.#routes.get(type) ?? this.#routes.get('message')
+    return route ?? (NOTICE_TYPES.includes(type) ? skip : refuseWith(`This bot takes no message of the type ${type}.`))
+  }
+
   #findForMail({ kind, bot, type, deadline_ms = Infinity }: Mail, now: number): Route<State> {
     if (this.#isUnauthorized(bot)) {
       const { handler } = failWith(`bot ${bot} has written to it, and is not in its openTo (open_to) list`)
       return { handler, options: { attempts: 1, pause: false } }
     }
-    if (!type) return kind === 'call' ? { handler: (c) => c.refuse('The call was erased.') } : skip
-    if (kind === 'call' && deadline_ms <= now) return { handler: (c) => c.refuse(LATE_SENTENCE) }
+    if (!type) return kind === 'call' ? refuseWith('The call was erased.') : skip
+    if (kind === 'call' && deadline_ms <= now) return refuseWith(LATE_SENTENCE)
+    if (kind === 'call')
+      return this.#routes.get(type) ?? refuseWith(`This actor takes no call of the type ${type} now.`)
     return this.#routes.get(type) ?? failWith(`this kind has no handler for ${type}`)
   }
 }

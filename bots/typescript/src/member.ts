@@ -1,5 +1,5 @@
-import { readContent, textOrBytes } from './bytes.js'
-import { BotError, CallFailed } from './errors.js'
+import { readContent, splitOnce, textOrBytes } from './bytes.js'
+import { BotError, Refused, failureOf, type CallFailed } from './errors.js'
 import type { Mail } from './protocol.js'
 import type { StepFunction } from './step-function.js'
 
@@ -26,17 +26,20 @@ export class Member {
     this.signal = signal
   }
 
-  /** A step that was stopped or given up, and has neither returned nor refused. */
-  get isUnfinishedStep(): boolean {
-    return this.step !== undefined && ['failed', 'late'].includes(this.received?.type ?? 'late')
+  /** Names it for the operator. The key of an actor may be personal data. */
+  get subject(): string {
+    if (this.step) return `the step "${this.step.name}"`
+    if (this.mail) return `the call of ${this.mail.type} to ${splitOnce(this.mail.actor, '/')[0]}`
+    return this.signal ? `the signal ${this.signal}` : 'a sleep'
   }
 
   outcomeOf(answer: Mail): MemberOutcome {
-    if (!answer.type) return { failure: new CallFailed('The answer was erased.') }
+    if (!answer.type) return { failure: failureOf(this.subject, 'The answer was erased.') }
     if (answer.kind !== 'refusal') return { answer }
     const text = readContent(answer).toString()
-    if (!this.step || answer.type === 'text') return { failure: new CallFailed(text) }
-    return { failure: new CallFailed(`The step "${this.step.name}" failed: ${text}`, { late: answer.type === 'late' }) }
+    if (!this.step || answer.type === 'text') return { failure: failureOf(this.subject, text) }
+    const sentence = `The step "${this.step.name}" failed: ${text}`
+    return { failure: failureOf(this.subject, sentence, { late: answer.type === 'late', isGivenUp: true }) }
   }
 
   result(): unknown {
@@ -50,6 +53,7 @@ export class Member {
     try {
       return JSON.parse(body.toString())
     } catch {
+      if (this.signal) throw new Refused(`What you have sent as ${answer.type} cannot be read.`)
       throw new BotError(`the answer cannot be read as ${answer.type}`)
     }
   }

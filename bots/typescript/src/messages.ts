@@ -62,6 +62,20 @@ export function answerCaller(execution: Execution, kind: 'answer' | 'refusal', c
   execution.answeredIn = execution.step
 }
 
+/** Answers a call, or else writes to the person behind a tell. Returns false if there is nobody. */
+export function answerSignal(
+  { changes }: Execution,
+  signal: Mail,
+  kind: 'answer' | 'refusal',
+  message: Outgoing
+): boolean {
+  const { from, about, personal, reply_to } = signal
+  const { type = 'text', text, base64 } = message
+  if (from?.call) changes.addMail({ kind, ...from, about, personal, type, text, base64 })
+  else if (about) changes.addMessage({ ...message, to: about, reply_to })
+  return Boolean(from?.call || about)
+}
+
 export function addressMail(execution: Execution, kind: string, key: Key): Pick<Mail, 'bot' | 'actor'> {
   const [bot, name] = splitKind(kind)
   return { bot: bot === execution.botName ? '' : bot, actor: `${name}/${encodeStoredKey(key)}` }

@@ -14,6 +14,12 @@ export const SIGNAL_SENDER = 'signet:signal/'
 export const MEMBER_STEP = 2 ** 40
 export const RACING = 2 ** 50
 
+/** From this contract on, a node takes endings, shielded waits and refused signals. */
+export const CONTRACT_OF_OUTCOMES = 4
+export const REFUSAL_TYPES = ['Refusal', 'signet.failure']
+/** Messages of these types ask for nothing, so they are skipped if no handler takes them. */
+export const NOTICE_TYPES = [...REFUSAL_TYPES, 'signet.gone', 'signet.erase']
+
 export const LATE_SENTENCE = 'There was no answer in time.'
 export const CANCELLED_SENTENCE = 'The invocation was cancelled.'
 
@@ -70,6 +76,8 @@ export interface Mail extends Content {
   cancelled?: boolean
   headers?: Record<string, string>
   id?: string
+  /** The sender of a signal. `call` is 0 if it was a tell. */
+  from?: { bot: string; actor: string; call: number }
 }
 
 export interface Cause {
@@ -146,6 +154,8 @@ export interface TurnRequest extends Cause {
   key_id?: string
   /** The result is discarded, and is to have `operations`. With `step`, only the journal is replayed. */
   check?: boolean
+  /** An operator retries a turn whose ending was repeatable. The failed steps of its wait start again. */
+  again?: boolean
 }
 
 export const KEY_ID_RECORD = 'signet:key'
@@ -209,6 +219,19 @@ export interface Suspension {
   steps?: WantedStep[]
   signals?: string[]
   senders?: readonly string[]
+  /** The wait may belong to a compensation, so a cancellation waits for a later one. */
+  shielded?: boolean
+}
+
+/** The handler has ended by a refusal or a failed wait, or has refused a signal. */
+export interface Ending {
+  as: 'refused' | 'cancelled' | 'failed'
+  /** For the operator, if a failed wait has left the handler. */
+  uncaught?: string
+  /** The result tells somebody who can act on it. Otherwise it leaves a dead letter. */
+  heard: boolean
+  /** The turn has done nothing but pass the failure on, so it can be tried again. */
+  repeatable?: boolean
 }
 
 export interface FailureRule {
@@ -235,6 +258,7 @@ export interface TurnResult extends Demand {
   mail?: Mail[]
   rows?: Row[]
   journal?: Suspension | 'end' | 'keep'
+  ending?: Ending
   outside?: Recorded[]
   rule?: FailureRule
   needs_journal?: boolean

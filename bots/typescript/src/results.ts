@@ -1,11 +1,10 @@
 // Turns the outcome of an execution into the result that the node receives.
-import { splitOnce } from './bytes.js'
-import { BotError, FinalError, describeError } from './errors.js'
+import { endWith } from './endings.js'
+import { BotError, FinalError, describeError, type CallFailed, type Refused } from './errors.js'
 import type { Execution, Failure, Outcome } from './execution.js'
-import { answerCaller, composeObject, isCalled, sendMessage } from './messages.js'
+import { answerCaller, isCalled } from './messages.js'
 import { checkRecordedCalls } from './outside.js'
 import type { Demand, FailureRule, TurnResult } from './protocol.js'
-import { toUnicode } from './unicode.js'
 
 export function resultOfTurn(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   const { now, replayed } = execution
@@ -44,14 +43,22 @@ function concludeHandler(execution: Execution, outcome: Outcome, rule: FailureRu
   if (outcome.kind === 'failed') return describeFailure(outcome, rule)
   try {
     checkRecordedCalls(execution)
-    if (outcome.kind === 'refused') refuse(execution, outcome.sentence, outcome.cancelled)
-    else if (outcome.kind === 'ended' || !outcome.journal.continues)
+    if (outcome.kind === 'refused') return concludeRefusal(execution, outcome.reason)
+    if (outcome.kind === 'ended' || !outcome.journal.continues)
       execution.earlierStates.check(execution.step.changes.state?.value, outcome.kind === 'suspended')
     if (outcome.kind === 'ended') finish(execution)
-    return Object.assign(changesOf(execution), { journal: journalOf(execution, outcome) })
+    const journal = outcome.kind === 'suspended' ? outcome.journal : ifJournal(execution, 'end')
+    return Object.assign(changesOf(execution), { journal })
   } catch (error) {
     return describeFailure({ error }, rule)
   }
+}
+
+function concludeRefusal(execution: Execution, reason: Refused | CallFailed): TurnResult {
+  const { ending, keepsWait } = endWith(execution, reason)
+  const result = Object.assign(changesOf(execution), { journal: ifJournal(execution, keepsWait ? 'keep' : 'end') })
+  if (!execution.hasOutcomes || execution.now.query) return result
+  return { ...result, ending, trace: execution.hasNewInput ? undefined : describeError(reason).trace }
 }
 
 function describeFailure({ error, outage, isFinal }: Failure, rule: FailureRule): TurnResult {
@@ -59,11 +66,11 @@ function describeFailure({ error, outage, isFinal }: Failure, rule: FailureRule)
   return { ...describeError(error), rule: isLastAttempt ? { ...rule, attempts: 1 } : { ...rule, outage } }
 }
 
-/** Whatever the dead-letter handler does, a caller is told, and the actor then continues with its next mail. */
+/** The node decides when the caller gets the default refusal. After a call, the actor continues with its next mail. */
 function concludeDeadLetter(execution: Execution, outcome: Outcome, rule: FailureRule): TurnResult {
   if (outcome.kind === 'demands') return { ...outcome.demand, rule }
   try {
-    if (outcome.kind === 'refused' && (execution.person || isCalled(execution))) refuse(execution, outcome.sentence)
+    if (outcome.kind === 'refused' && (execution.person || isCalled(execution))) endWith(execution, outcome.reason)
     else if (outcome.kind !== 'ended') execution.undo()
     refuseUnansweredCall(execution)
   } catch (error) {
@@ -89,27 +96,6 @@ function finish(execution: Execution): void {
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'answer', { text: '' })
 }
 
-function refuse(execution: Execution, reason: string, isCancelled = false): void {
-  const sentence = toUnicode(reason)
-  warnAboutTells(execution)
-  execution.undo()
-  if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'refusal', { text: sentence })
-  else if (execution.person) sendMessage(execution, execution.person, composeObject('Refusal', { sentence }))
-  else if (!isCancelled)
-    throw new BotError(
-      'the handler refused its input or did not catch a failed call, and no caller or user can be told'
-    )
-}
-
-function warnAboutTells({ now, step }: Execution): void {
-  const tells = step.changes.mail.filter((each) => each.kind === 'tell')
-  if (tells.length === 0) return
-  const kinds = [...new Set(tells.map((each) => splitOnce(each.actor, '/')[0]))].sort().join(', ')
-  const owner = now.actor ? `the kind ${splitOnce(now.actor, '/')[0]}` : 'a conversation'
-  const what = `ended with a refusal or an uncaught failed wait, which discarded its tells to ${kinds}`
-  console.warn(`warning: a handler of ${owner} ${what}; catch the failure and return normally`)
-}
-
 function changesOf({ step }: Execution): TurnResult {
   const { sent, timers, seals, mail, rows } = step.changes
   const state = step.stateAfter()
@@ -124,11 +110,9 @@ function changesOf({ step }: Execution): TurnResult {
   }
 }
 
-function journalOf({ now }: Execution, outcome: Outcome): TurnResult['journal'] {
-  if (outcome.kind === 'suspended') return outcome.journal
-  if (!now.journal && !now.cache) return undefined
-  const awaitsAnotherAnswer = outcome.kind === 'refused' && now.message
-  return awaitsAnotherAnswer ? 'keep' : 'end'
+/** A handler that has never waited has no journal to keep or to end. */
+function ifJournal({ turnsSeen }: Execution, update: 'keep' | 'end'): TurnResult['journal'] {
+  return turnsSeen > 1 ? update : undefined
 }
 
 /** The journal does not hold the file of a message, so a replayed step may need it from the node again. */

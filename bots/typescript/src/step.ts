@@ -1,5 +1,6 @@
 import { seededRandom } from './bytes.js'
 import { Changes } from './changes.js'
+import type { Refused } from './errors.js'
 import { KEY_ID_RECORD, type Mail, type Recorded, type TurnRequest } from './protocol.js'
 import { TurnValues } from './turn-values.js'
 import { toStoredJson } from './values.js'
@@ -7,8 +8,12 @@ import { toStoredJson } from './values.js'
 /** One turn of an invocation: either the current turn, or a recorded one that is being replayed. */
 export class Step {
   changes = new Changes()
-  /** The cancellations of the wait that has just ended. They are sent even if the handler refuses. */
+  /** The cancellations of the wait that has just ended. */
   cancels: Mail[] = []
+  /** The whole result of that wait, if it is a signal that the handler can refuse. */
+  signal?: Mail
+  /** What `c.refuse` has thrown. */
+  refusal?: Refused
   readonly outside: Recorded[]
   /** The names of the effects and requests that the handler has asked for. */
   readonly asked = new Set<string>()

@@ -1,8 +1,10 @@
-import { BotError, FinalError } from './errors.js'
+import type { Body } from './bytes.js'
+import { BotError, CallFailed, FinalError } from './errors.js'
 import type { Execution } from './execution.js'
 import type { Plan } from './group.js'
 import type { Member } from './member.js'
-import { MEMBERS_MAX, WAITS_MAX } from './protocol.js'
+import { answerSignal, composeMessage, composeObject } from './messages.js'
+import { MEMBERS_MAX, WAITS_MAX, type Mail, type Outgoing } from './protocol.js'
 
 /** Something that a handler can wait for. It starts nothing until it is awaited, alone or in a group, exactly once. */
 export class Wait<T> implements PromiseLike<T> {
@@ -62,9 +64,9 @@ export class Wait<T> implements PromiseLike<T> {
   }
 }
 
-/** A wait starts in a task of its own, so the trace of a limit that it exceeds would lack the handler's line. */
+/** A wait starts in a task of its own, so the trace of its error would lack the handler's line. */
 function throwAtAwait(error: unknown): never {
-  if (error instanceof FinalError) Error.captureStackTrace(error, throwAtAwait)
+  if (error instanceof FinalError || error instanceof CallFailed) Error.captureStackTrace(error, throwAtAwait)
   throw error
 }
 
@@ -86,6 +88,57 @@ export class Call<T> extends Wait<T> {
   /** Returns the answer, or throws the CallFailed of this call. */
   result(): T {
     return this.#member.result() as T
+  }
+}
+
+/** The wait for a signal. Once that has arrived, it tells who has sent it, and can answer them. */
+export class Signal<T> extends Call<T> {
+  readonly #execution: Execution
+  readonly #member: Member
+  #isAnswered = false
+
+  /** @internal */
+  constructor(execution: Execution, member: Member) {
+    super(execution, member)
+    this.#execution = execution
+    this.#member = member
+  }
+
+  /** The person or client on whose behalf it was sent. */
+  get user(): string | undefined {
+    return this.#received.about || undefined
+  }
+
+  /** The actor that has sent it, as KIND/KEY or BOT/KIND/KEY. A conversation or a client is user/PERMALINK. */
+  get sender(): string | undefined {
+    const { from } = this.#received
+    return from?.bot ? `${from.bot}/${from.actor}` : from?.actor
+  }
+
+  /** Answers a call or a request, which is possible until the next wait. After a tell, it writes to the person. */
+  reply(body: Body): void {
+    this.#answer(composeMessage(body, {}))
+  }
+
+  replyObject(type: string, value: unknown): void {
+    this.#answer(composeObject(type, value))
+  }
+
+  get #received(): Mail {
+    if (!this.#member.received) throw new BotError('a signal has no sender before it has arrived')
+    return this.#member.received
+  }
+
+  #answer(message: Outgoing): void {
+    const signal = this.#received
+    if (signal.from?.call && (this.#isAnswered || signal !== this.#execution.step.request.mail))
+      throw new BotError(
+        'this signal has had its answer, which is empty unless the handler replies before its next wait; ' +
+          'to write to the person later, use c.send(signal.user, …)'
+      )
+    this.#isAnswered = true
+    if (!answerSignal(this.#execution, signal, 'answer', message) && signal.personal !== false)
+      throw new BotError('no person is behind this signal')
   }
 }
 

@@ -26,7 +26,7 @@ export function makeConformer(release: string): Bot<Notes> {
       if (content.startsWith('[[')) await runScript(c, release, content)
       else c.reply(`${c.fileName()}: ${content}`)
     })
-    .on('message', (c) => c.reply(`other: ${c.message?.type}`))
+    .on('message', (c) => (c.body.toString().startsWith('[[') ? run(c) : c.reply(`other: ${c.message?.type}`)))
     .on('timer:', run)
     .on('sealed', (c) => c.reply('sealed'))
     .on('online', (c) => runScript(c, release, '[["note","+"]]'))

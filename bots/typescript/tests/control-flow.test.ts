@@ -4,7 +4,8 @@ import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import type { Context } from 'signet-bot'
+import { Bot, CallFailed, Refused, type Context } from 'signet-bot'
+import { World } from 'signet-bot/testing'
 import { failureOf, start } from './support.js'
 
 async function afterTasks<T>(count: number, value: T): Promise<T> {
@@ -59,6 +60,42 @@ test('a refusal that is caught still refuses, and no effect runs after it', asyn
   await alice.gotObject('Refusal', { sentence: 'No.' })
   await alice.gotNothing()
   assert.equal(effects, 1)
+})
+
+test('a catch block tells a refusal and a failed wait from a bug, and what it sends counts unless it is a bug', async () => {
+  const causes = {
+    Refused: (c: Context) => c.refuse('No.'),
+    CallFailed: (c: Context) => c.run('pay', () => Promise.reject(new CallFailed('No.'))),
+    bug: () => Promise.reject(new TypeError('No.'))
+  }
+  for (const [name, cause] of Object.entries(causes)) {
+    const { world, alice } = start(async (c) => {
+      try {
+        await c.sleep(0)
+        await cause(c)
+      } catch (error) {
+        c.reply(error instanceof Refused || error instanceof CallFailed ? error.name : 'bug')
+        throw error
+      }
+    })
+    assert.equal((await world.deadLetters()).length, name === 'bug' ? 1 : 0)
+    const texts = (await alice.gotAll()).map(({ body }) => body.toString())
+    assert.deepEqual(texts, name === 'bug' ? [] : [name, '{"sentence":"No."}'])
+  }
+})
+
+test('a signal that cannot be read is refused, and the handler waits for another', async () => {
+  const bot = new Bot('subject')
+  bot.actorKind('poll', { openToClients: ['text', 'Vote'] }).on('text', async (c) => {
+    const vote = c.signal<number>('Vote')
+    vote.replyObject('Counted', await vote)
+  })
+  const alice = new World(bot).user('alice')
+  alice.requests('poll/1', '')
+  alice.requests('poll/1', '{', 'Vote')
+  assert.match((await alice.gotAll()).map(({ body }) => body.toString()).join(), /as Vote cannot be read/)
+  alice.requests('poll/1', '7', 'Vote')
+  await alice.gotObject('Counted', 7)
 })
 
 test('a failing effect fails the turn although the handler catches errors, and its message stays private', async () => {

@@ -1,7 +1,16 @@
 // The steps of the conformance suite's scripts, which tests/system/bots/conformance/conformer.py describes.
 import { randomBytes, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { BotError, CallFailed, type Call, type Context, type Key, type NamedRequest, type Wait } from 'signet-bot'
+import {
+  BotError,
+  CallFailed,
+  type Call,
+  type Context,
+  type Key,
+  type NamedRequest,
+  type Signal,
+  type Wait
+} from 'signet-bot'
 import { encodeKey } from '../src/keys.js'
 
 export interface Notes {
@@ -31,7 +40,7 @@ type Verbs = Record<string, (...values: never[]) => unknown>
 let unstableValues = 0
 
 export async function runScript(c: Context<Notes>, release: string, text: string): Promise<void> {
-  const script = { c, release, last: '' }
+  const script: Script = { c, release, last: '' }
   const verbs: Verbs = { ...messageVerbs(script), ...dataVerbs(script), ...inputVerbs(script), ...waitVerbs(script) }
   const take = async ([verb, ...values]: Step): Promise<void> => {
     const action = verbs[verb] as (...values: unknown[]) => unknown
@@ -39,13 +48,21 @@ export async function runScript(c: Context<Notes>, release: string, text: string
   }
   verbs.catch = (step: Step) => take(step).catch((why) => (why instanceof BotError ? why.message : Promise.reject(why)))
   verbs.in_effect = (step: Step) => c.effect('outer', () => take(step).then(() => script.last))
-  for (const step of expand(JSON.parse(text), release)) await take(step)
+  const undos: Step[][] = []
+  verbs.undo = (steps: Step[]) => void undos.push(steps)
+  try {
+    for (const step of expand(JSON.parse(text), release)) await take(step)
+  } catch (error) {
+    for (const step of expand(undos.reverse().flat(), release)) await take(step)
+    throw error
+  }
 }
 
 interface Script {
   c: Context<Notes>
   release: string
   last: string
+  signal?: Signal<unknown>
 }
 
 function expand(steps: Step[], release: string): Step[] {
@@ -106,6 +123,9 @@ function messageVerbs(script: Script): Verbs {
     cron: (name: string, rule: string, zone: string, steps: Step[]) => c.cron(name, rule, zone, JSON.stringify(steps)),
     cancel: (name: string) => c.cancel(name),
     refuse: (sentence: string) => c.refuse(sentence),
+    reject: (text: string) => c.validate(!script.last.endsWith(text), 'Not that.'),
+    signal_from: () => `${script.signal?.user ?? ''} ${script.signal?.sender}`,
+    signal_reply: (text: string) => script.signal?.reply(text),
     fail
   }
 }
@@ -177,6 +197,7 @@ function work(script: Script, [verb, ...values]: Step, key: string, signal: Abor
     ...dataVerbs(script),
     ...inputVerbs(script),
     step_key: () => key,
+    key_if: (name: string, verb: string) => (script.c.config(name, '') ? key : work(script, [verb, key], key, signal)),
     decline: (text: string) => Promise.reject(new CallFailed(text)),
     crash: () => process.exit(3),
     block: () => new Promise(() => {}),
@@ -193,7 +214,7 @@ function work(script: Script, [verb, ...values]: Step, key: string, signal: Abor
 function waitOf(script: Script, member: Member): Wait<unknown> {
   const { c } = script
   if (member[0] === 'sleep') return c.sleep(member[1])
-  if (member[0] === 'signal') return c.signal(member[1])
+  if (member[0] === 'signal') return (script.signal = c.signal(member[1]))
   if (member[0] === 'call') return c.call(...mail('call', member[1], member[2], member[3]))
   const [, name, step, { timeout_ms: timeout, attempts, retry_ms: retryFor } = {}] = member
   return c.run(name, (key, signal) => work(script, step, key, signal), { timeout, attempts, retryFor })

@@ -49,6 +49,7 @@ const commands: Record<string, (...values: never[]) => unknown> = {
   letters: async () => (await world.deadLetters()).map(({ letter, actor, error }) => [letter, actor, error]),
   retry: (letter: number, force?: boolean) => world.retry(letter, { force }),
   drop: (letter: number) => world.drop(letter),
+  cancel_letter: (letter: number) => world.cancelLetter(letter),
   deploy: (release: 1 | 2) => world.deploys(releases[release]),
   move: (force?: boolean) => world.moves(undefined, { force }),
   configure: (name: string, value: string) => (world.config[name] = value),

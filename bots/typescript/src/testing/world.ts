@@ -122,6 +122,11 @@ export class World {
     this.command('drop', { letter })
   }
 
+  /** Resumes its handler with a cancellation, as `signet bot cancel --letter` does. Fails where that is refused. */
+  async cancelLetter(letter: number): Promise<void> {
+    await this.run('cancel_letter', { letter }, true)
+  }
+
   /** Deploys another release of a bot. Pinned invocations finish on the release that started them. */
   deploys(bot: Program): void {
     if (!this.#programs.includes(bot)) this.#programs.push(bot)
@@ -134,7 +139,7 @@ export class World {
     await this.run('move', { bot, force }, true)
   }
 
-  /** Erases a person at once, as `signet member erase` does. The bots do not finish first. */
+  /** As `signet member erase` does: open invocations are cancelled, and have 60 s to end before the deletion. */
   erases(person: Person): void {
     this.command('erase', { person: person.name })
   }
