@@ -142,9 +142,7 @@ class Context:
 
         After an answer or a signal, the handler waits again. After any other wait, the turn counts, and the handler ends.
         """
-        execution = self._execution
-        execution.turn.refusal, execution.waits.has_failed = Refused(sentence), True
-        raise execution.turn.refusal
+        self._execution.refuse(Refused(sentence))
 
     def validate(self, holds: Any, sentence: str) -> None:
         if isinstance(holds, str) and isinstance(sentence, bool):

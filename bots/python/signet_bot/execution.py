@@ -1,10 +1,10 @@
 """What a handler acts on through its context. It lasts for all turns of an invocation."""
 from __future__ import annotations
 
-from typing import Any, Callable, Container, NamedTuple
+from typing import Any, Callable, Container, NamedTuple, NoReturn
 
 from .cause import Cause
-from .errors import Error
+from .errors import Error, Refused
 from .journal import Journal
 from .pending_waits import PendingWaits
 from .protocol import CONTRACT_OF_OUTCOMES, Json, write_bytes
@@ -63,7 +63,11 @@ class Execution:
         suspension = self.waits.suspension
         if suspension and suspension.kind == "ask":  # the person's answer is awaited like a new message
             self._has_replied_to_person = False
-        elif any(each.get("to", self.cause.user) == self.cause.user for each in self.turn.outputs.messages):
+        elif any(
+            each.get("to", self.cause.user) == self.cause.user
+            for each in self.turn.outputs.messages
+            if "audience" not in each
+        ):
             self._has_replied_to_person = True
 
     @property
@@ -72,6 +76,10 @@ class Execution:
         if self.cause.is_call:
             return not self.has_answered
         return bool(self.cause.message) and not self._has_replied_to_person
+
+    def refuse(self, why: Refused) -> NoReturn:
+        self.turn.refusal, self.waits.has_failed = why, True
+        raise why
 
     def undo_turn(self, keeps_wait: bool = False) -> None:
         self.turn.undo(keeps_wait)

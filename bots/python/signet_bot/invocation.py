@@ -112,8 +112,9 @@ class Invocation:
                 raise Error("it ends") from None
             self._end_with(why)
         else:
-            # A finally block has begun to wait, but the refusal of a signal does not end the handler.
-            if self._signal and execution.turn.refusal and execution.waits.suspension and not self._continues:
+            # A finally block has begun to wait, but a turn that is undone has nothing to compensate.
+            can_roll_back = self._signal or self._has_new_input
+            if can_roll_back and execution.turn.refusal and execution.waits.suspension and not self._continues:
                 self._end_with(execution.turn.refusal)
         if self._continues:
             return self._result_within_wait(request)
@@ -220,6 +221,11 @@ class Invocation:
             code = getattr(getattr(handler, "__wrapped__", handler), "__code__", None)
             raise Error(f"{code.co_filename}:{code.co_firstlineno}: {RETURNED_VALUE}" if code else RETURNED_VALUE)
 
+    @property
+    def _has_new_input(self) -> bool:
+        """The newest turn has brought the input of the handler, or the answer to its question."""
+        return self.turns_seen == 1 or "message" in self.execution.turn.request
+
     def _end_with(self, why: Refused | CallFailed) -> None:
         execution = self.execution
         self._ending = {"ending": {"as": "refused", "heard": True}} if execution.has_outcomes else {}
@@ -227,7 +233,7 @@ class Invocation:
             self._keeps_wait = True
             self._ending["ending"]["heard"] = refuse_signal(execution, self._signal, str(why))
             self._ending["trace"] = trace_of(why)
-        elif self.turns_seen == 1 or "message" in execution.turn.request:
+        elif self._has_new_input:
             self._keeps_wait = True
             refuse_input(execution, str(why))
         else:

@@ -5,7 +5,7 @@ import itertools
 from typing import Any, Generator, Iterable, Iterator
 
 from . import signals
-from .errors import Error, FinalError, place_of_caller
+from .errors import Error, FinalError, Refused, place_of_caller
 from .execution import Execution
 from .limits import KEY_BYTES, MEMBERS_MAX, WAITS_MAX
 from .members import Member
@@ -44,7 +44,10 @@ class Wait:
         if suspension.members:
             self._execution.suspend(suspension, self._mail_position())
             yield
-        return waits.result_of(suspension)
+        try:
+            return waits.result_of(suspension)
+        except Refused as why:  # the signal or the answer cannot be read
+            self._execution.refuse(why)
 
     def _use(self) -> None:
         self._execution.waits.use(self)
