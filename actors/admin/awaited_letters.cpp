@@ -1,5 +1,6 @@
 #include "actors/admin/awaited_letters.hpp"
 
+#include "actors/admin/letter_causes.hpp"
 #include "actors/admin/letter_orders.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/tracing/failures.hpp"

@@ -3,6 +3,7 @@
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/invocation_contents.hpp"
 #include "actors/admin/invocation_queries.hpp"
+#include "actors/admin/letter_causes.hpp"
 #include "actors/admin/letter_orders.hpp"
 #include "actors/admin/program_uploads.hpp"
 #include "actors/admin/release_check.hpp"

@@ -1,12 +1,9 @@
 #include "actors/admin/letter_orders.hpp"
 
-#include "actors/admin/invocation_details.hpp"
 #include "actors/admin/invocation_queries.hpp"
-#include "actors/bots/records/step_timers.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/stored_bot.hpp"
-#include "actors/tracing/traced_turns.hpp"
 #include "invocation_rules.hpp"
 #include "messages/util/hooks.hpp"
 #include "storage/views/actors.hpp"
@@ -41,13 +38,6 @@ bool was_started_by_call(const storage::read_txn& txn, const permalink& bot, con
   }
   const auto mail = storage::get<storage::table::mail>(txn, {bot, letter.row.cause.mail});
   return mail && mail->head.what == mail_head::kind::call;
-}
-
-bool is_step_awaited(const storage::read_txn& txn, const permalink& bot, const storage::dead_letter_row& letter) {
-  const auto party = read_party(txn, bot, letter.user);
-  const auto step = letter.cause.timer.step();
-  return party.work.suspended && party.work.suspended->id == step.invocation && party.awaited &&
-         party.awaited->number == step.wait;
 }
 
 /// Whether the failed turn has begun an effect or a request.
@@ -95,6 +85,13 @@ result<std::vector<bot_order_given>> plan_retry_of_step(const release_check& wit
 }
 
 } // namespace
+
+bool is_step_awaited(const storage::read_txn& txn, const permalink& bot, const storage::dead_letter_row& letter) {
+  const auto party = read_party(txn, bot, letter.user);
+  const auto step = letter.cause.timer.step();
+  return party.work.suspended && party.work.suspended->id == step.invocation && party.awaited &&
+         party.awaited->number == step.wait;
+}
 
 caller_state find_caller_state(const storage::read_txn& txn, const permalink& bot,
                                const storage::dead_letter_found& letter) {
@@ -162,29 +159,6 @@ admin::invocations::letter_choices find_letter_choices(const storage::environmen
           .caller_waits = find_caller_state(txn, bot, letter) == caller_state::waits,
           .needs_force = needs_force,
           .can_cancel = !retry_error && !find_cancel_error(txn, bot, letter)};
-}
-
-std::string describe_cause_of_letter(const storage::read_txn& txn, const permalink& bot,
-                                     const storage::dead_letter_found& letter) {
-  const auto& cause = letter.row.cause;
-  switch (cause.what) {
-    case bot_cause::kind::message: return value(cause.position) == 0 ? "" : "message " + to_string(cause.position);
-    case bot_cause::kind::sealed: return "seal";
-    case bot_cause::kind::online:
-    case bot_cause::kind::offline: return "change of presence";
-    case bot_cause::kind::timer: break;
-    case bot_cause::kind::mail: {
-      const auto mail = storage::get<storage::table::mail>(txn, {bot, cause.mail});
-      return mail ? describe_mail(arrived_mail(txn, {bot, cause.mail}, *mail, decode_mail(mail->content))) : "mail";
-    }
-  }
-  if (!cause.timer.is<timers::step_attempt>())
-    return label_of_timer(cause.timer);
-  const auto waiting = storage::read_open_work(txn, bot, letter.row.user).suspended;
-  const auto note = waiting && is_step_awaited(txn, bot, letter.row)
-                        ? find_note_of_awaited_step(cause.timer, *waiting, rows_of_letter(txn, bot, letter))
-                        : step_note{};
-  return note.name.empty() ? "step" : "step " + note.name;
 }
 
 result<std::vector<bot_order_given>> plan_retry(const release_check& with, const storage::dead_letter_found& letter,

@@ -16,6 +16,9 @@ enum class caller_state : std::uint8_t {
 caller_state find_caller_state(const storage::read_txn& txn, const permalink& bot,
                                const storage::dead_letter_found& letter);
 
+/// For the letter of a step.
+bool is_step_awaited(const storage::read_txn& txn, const permalink& bot, const storage::dead_letter_row& letter);
+
 /// Why no retry can run a handler or a step for this dead letter. Nothing: a retry can.
 std::optional<std::string> find_retry_error(const storage::environment& store, const permalink& bot,
                                             const storage::dead_letter_found& letter);
@@ -25,9 +28,6 @@ std::optional<std::string> find_need_for_force(const storage::environment& store
 
 admin::invocations::letter_choices find_letter_choices(const storage::environment& store, const permalink& bot,
                                                        const storage::dead_letter_found& letter);
-/// In words, and without contents. It is empty for a report.
-std::string describe_cause_of_letter(const storage::read_txn& txn, const permalink& bot,
-                                     const storage::dead_letter_found& letter);
 
 struct retry_request {
   bool cancels = false; ///< the handler is to compensate, and not to continue
