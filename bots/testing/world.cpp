@@ -242,6 +242,9 @@ void world::retry(std::uint64_t letter, std::string_view bot, release_options op
   environment_->command("retry", {{"letter", letter}, {"bot", environment_->bot(bot).name}, {"force", options.force}});
 }
 void world::drop(std::uint64_t letter, std::string_view bot) { environment_->command("drop", {{"letter", letter}, {"bot", environment_->bot(bot).name}}); }
+void world::cancel_letter(std::uint64_t letter, std::string_view bot) {
+  environment_->command("cancel_letter", {{"letter", letter}, {"bot", environment_->bot(bot).name}});
+}
 
 void world::check_replay() { environment_->command("check_replay", {{"with_results", true}}); }
 

@@ -72,6 +72,10 @@ class World:
     def drop(self, letter: int) -> None:
         self._command("drop", letter=letter)
 
+    def cancel_letter(self, letter: int) -> None:
+        """Resumes its handler with a cancellation, as `signet bot cancel --letter` does. Fails where that is refused."""
+        self._command("cancel_letter", letter=letter)
+
     def deploys(self, bot: signet_bot.Bot) -> None:
         """Another release takes over. Invocations that have waited or acted outside continue on the release that began them."""
         if bot not in self._programs:
@@ -84,7 +88,7 @@ class World:
         self._command("move", bot=bot or self._first, force=force)
 
     def erases(self, person: Person) -> None:
-        """As `signet member erase` does, at once: the bots do not finish first."""
+        """As `signet member erase` does: open invocations are cancelled, and have 60 s to end before the deletion."""
         self._command("erase", person=person.name)
 
     def settle(self) -> None:

@@ -151,7 +151,7 @@ public:
   void deploys(const bots::program& next, std::string_view in_place_of = {});
   /// They continue on the newest version instead, as after `signet bot move --all`. Throws failure if that refuses one.
   void moves(std::string_view bot = {}, release_options options = {});
-  /// As `signet member erase` does, at once: bots do not finish first.
+  /// As `signet member erase` does: open invocations are cancelled, and have 60 s to end before the deletion.
   void erases(const person& who);
 
   // Actors. These let the bots finish first. `kind` may be BOT/KIND; "user" with a person's id is that conversation.
@@ -200,6 +200,8 @@ public:
   /// Throw failure if there is no such letter, or if `signet bot retry` refuses the newest version.
   void retry(std::uint64_t letter, std::string_view bot = {}, release_options options = {});
   void drop(std::uint64_t letter, std::string_view bot = {});
+  /// Resumes its handler with a cancellation, as `signet bot cancel --letter` does. Throws failure if that is refused.
+  void cancel_letter(std::uint64_t letter, std::string_view bot = {});
 
   /// Runs every turn that counted once more, each with what it was given then. It must bring about the same, byte for byte: a
   /// node repeats turns, and you will want to look into them. A failure names the turn, what differs, and why: a clock, a

@@ -68,8 +68,23 @@ class PythonWorld(unittest.TestCase):
     def test_it_says_what_came_instead_and_why(self):
         alice = World(bot).user("alice")
         alice.sends("call a fail bug")
-        with self.assertRaisesRegex(AssertionError, "could not be done.*box/a has failed: bug"):
+        with self.assertRaisesRegex(AssertionError, "received nothing; box/a has failed: bug"):
             alice.got("1")
+
+    def test_a_step_that_has_become_a_dead_letter_is_no_longer_called_failing(self):
+        async def pay(c):
+            await c.run("pay", lambda key: 1 / 0)
+
+        payer = signet_bot.Bot("payer")
+        payer.on("text")(pay)
+        world = World(payer)
+        alice = world.user("alice")
+        alice.sends("")
+        self.assertRaisesRegex(AssertionError, 'the step "pay" is failing', alice.got)
+        world.advance(13 * signet_bot.HOUR_MS)
+        with self.assertRaisesRegex(AssertionError, 'has failed: the step "pay"') as raised:
+            alice.got()
+        self.assertNotIn("is failing", str(raised.exception))
 
     def test_stale_state_and_foreign_clocks_are_named(self):
         careless = signet_bot.Bot("careless", attempts_max=1)

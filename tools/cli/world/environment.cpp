@@ -47,6 +47,7 @@ json environment::obey(std::string_view command, const json& arguments) {
       {"erase", &environment::erase},
       {"dead_letters", &environment::dead_letters},
       {"retry", &environment::retry},
+      {"cancel_letter", &environment::cancel_letter},
       {"drop", &environment::drop}};
   if (const auto config = arguments.find("config"); config != arguments.end())
     for (const auto& [name, settings] : config->items())
@@ -364,6 +365,16 @@ json environment::retry(const json& arguments) {
                   advice_for(orders.error().context)};
   for (const auto& each : *orders)
     node_.must_append(bot_ordered_entry(each), "the retry");
+  return {};
+}
+
+json environment::cancel_letter(const json& arguments) {
+  const auto [bot, letter] = letter_of(arguments);
+  const auto orders = plan_retry(node_.check_of_newest(bot), letter, {.cancels = true});
+  if (!orders)
+    throw failure{"the dead letter cannot be cancelled: " + orders.error().context};
+  for (const auto& each : *orders)
+    node_.must_append(bot_ordered_entry(each), "the cancellation");
   return {};
 }
 

@@ -56,6 +56,7 @@ private:
   json erase(const json& arguments);
   json dead_letters(const json& arguments);
   json retry(const json& arguments);
+  json cancel_letter(const json& arguments);
   json drop(const json& arguments);
 
   simulated_node node_;

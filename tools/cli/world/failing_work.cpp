@@ -33,6 +33,15 @@ void failing_work::note_report(const tell_of_bot& report) {
     counted_turns_[id_of_actor(report.actor)] = report.attempt;
   else if (report.event == "outage")
     outage_ = report.sentence;
+  else if (report.event == "dead_letter")
+    forget_uncounted_errors(id_of_actor(report.actor));
+}
+
+/// One of these steps may now wait for an operator. Any other notes its error again with its next attempt.
+void failing_work::forget_uncounted_errors(const permalink& user) {
+  for (auto& [index, each] : steps_[user])
+    if (!each.is_counted)
+      each.error.clear();
 }
 
 void failing_work::forget_finished(const storage::read_txn& txn) {

@@ -29,6 +29,7 @@ private:
     std::string error{}; ///< empty: it has not failed
   };
 
+  void forget_uncounted_errors(const permalink& user);
   void forget_finished(const storage::read_txn& txn);
 
   permalink bot_;
