@@ -83,8 +83,9 @@ class Python(unittest.TestCase):
         self.assertEqual(bot.turn(request(1, "dice")), bot.turn(request(1, "dice")))
         self.assertNotEqual(bot.turn(request(1, "dice")), bot.turn({**request(1, "dice"), "seed": "00" * 32}))
 
-    def test_what_nobody_handles_is_passed_over(self):
-        self.assertEqual(bot.turn(request(1, message=message("Picture"))), {"id": 1})
+    def test_a_message_that_nobody_handles_is_refused_and_presence_is_passed_over(self):
+        [refusal] = bot.turn(request(1, message=message("Picture")))["send"]
+        self.assertEqual(refusal["text"], '{"sentence":"This bot takes no message of the type Picture."}')
         self.assertEqual(bot.turn(request(1, presence={"online": True})), {"id": 1})
 
     def test_what_a_handler_prints_joins_the_log(self):

@@ -64,7 +64,7 @@ class Clients(unittest.TestCase):
         web.requests("job/1", 0, type="Go")
         world.advance(1)
         world.config["repaired"] = "yes"
-        world.retry(1)
+        world.retry(1, force=True)  # the client has had its failure
         with self.assertRaisesRegex(AssertionError, "has expired"):
             web.uses_callback(url, "other")
 
@@ -84,9 +84,8 @@ class Clients(unittest.TestCase):
 
         with contextlib.redirect_stdout(io.StringIO()) as printed, contextlib.redirect_stderr(printed):
             world, alice = start(handler)
-            alice.sends({}, "Typo")
             world.settle()
-        expected = "one", "two", "warning: no handler takes a message of type 'Typo', so it was skipped"
+        expected = "one", "two"
         self.assertEqual(printed.getvalue().splitlines(), [f"[user/{alice.id[:8]}] {each}" for each in expected])
         self.assertRaisesRegex(AssertionError, "KeyError\nmessage: 'amount'", start(lambda c: {}["amount"])[1].got)
 

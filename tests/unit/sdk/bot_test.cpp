@@ -88,10 +88,8 @@ BOOST_AUTO_TEST_CASE(the_shortest_bot_answers_with_the_same_text) {
   BOOST_TEST(!echo_program().manifest().wants_presence);
 }
 
-BOOST_AUTO_TEST_CASE(what_nobody_takes_is_passed_over) {
-  const auto result = say(plain_program(), "hello");
-  BOOST_TEST(!result.error);
-  BOOST_TEST(result.messages.empty());
+BOOST_AUTO_TEST_CASE(what_nobody_takes_is_refused) {
+  BOOST_TEST(only_text(say(plain_program(), "hello")) == R"({"sentence":"This bot takes no message of the type text."})");
 }
 
 BOOST_AUTO_TEST_CASE(a_typed_object_reaches_its_handler_from_json_and_from_capnp) {

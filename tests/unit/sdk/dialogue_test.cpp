@@ -221,7 +221,7 @@ BOOST_AUTO_TEST_CASE(a_changed_program_that_does_not_go_on_is_named_with_the_pla
   paid = 0;
   BOOST_TEST(why(form_asks_otherwise_program()) == "where PersonalInfo was asked for, it asks for Verdict");
   BOOST_TEST(why(form_ends_program()) == "where PersonalInfo was asked for, it ends");
-  BOOST_TEST(why(plain_program()) == "where PersonalInfo was asked for, it ends");
+  BOOST_TEST(why(plain_program()) == "where PersonalInfo was asked for, it refuses what was taken");
   BOOST_TEST(why(form_pays_first_program()) ==
              "where PersonalInfo was asked for, it makes an outside call that was not made then");
   BOOST_TEST(why(form_is_strict_program()) == "where PersonalInfo was asked for, it refuses what was taken");

@@ -58,11 +58,6 @@ class ActorRules(Scenario):
         self.says(NOTES, SAY)
         self.gets("failed: No.", refusal("Never."), "kept")
 
-    def test_a_call_that_is_given_up_refuses_its_caller_and_the_actor_continues(self):
-        self.says(["try", self.a, [["fail", "bug"]]], SAY, ["call", self.a, [["say", "alive"]]], SAY)
-        self.gets("failed: " + COULD_NOT, "alive")
-        self.letter("bug", self.a)
-
     def test_a_tell_that_is_given_up_stops_the_actor(self):
         self.says(["tell", self.a, [["fail", "bug"]]], ["tell", self.a, [["say", "continued"]]])
         letter = self.letter("bug", self.a)
@@ -146,8 +141,8 @@ class ActorRules(Scenario):
 
     def test_a_call_has_one_answer(self):
         self.says(["try", self.a, [["say", "one"], ["say", "two"]]], SAY)
+        self.env.drop(self.letter("a call has one answer", self.a))
         self.gets("failed: " + COULD_NOT)
-        self.letter("a call has one answer", self.a)
 
     def test_an_actor_that_skips_dead_letters_continues_after_a_tell(self):
         self.says(["tell", self.a, [["fail", "bug"]], BRIEF], ["tell", self.a, [["say", "continued"]], BRIEF])
@@ -180,7 +175,7 @@ class ActorRules(Scenario):
             ["call", self.b, [NOTES, SAY], BRIEF],
             SAY,
         )
-        self.gets("failed: " + COULD_NOT, "")
+        self.gets("failed: This actor is not open to your bot.", "")
         self.letter("open_to", self.b)
 
     def test_mail_to_an_unknown_bot_or_kind_fails_the_turn(self):

@@ -30,7 +30,7 @@ class AskRules(Scenario):
         self.answers_length(5)
         self.gets("5")
 
-    def test_a_call_or_another_dialogue_replaces_a_dialogue_that_waits(self):
+    def test_another_dialogue_replaces_a_dialogue_that_waits_and_a_call_does_not(self):
         self.says(["ask_typed"], ["say", "first"])
         self.is_asked_for_length()
         self.says(["ask_typed"], ["say", "second"])
@@ -41,7 +41,7 @@ class AskRules(Scenario):
         self.is_asked_for_length()
         self.says(["call", self.a, []])
         self.answers_length(1)
-        self.gets("other: Length")
+        self.gets("third")
 
     def test_a_dialogue_that_only_waits_for_a_person_continues_on_the_newest_release(self):
         self.says(["ask_typed"], RELEASE, SAY)

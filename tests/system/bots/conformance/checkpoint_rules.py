@@ -5,6 +5,7 @@ from tests.system.bots.conformance.scenario import (
     CANCELLED,
     CATCH,
     COULD_NOT,
+    FORCE,
     GATE,
     HOUR_MS,
     LATE,
@@ -84,7 +85,7 @@ class CheckpointRules(Scenario):
         self.gets("failed: " + COULD_NOT)
         self.has_notes(self.a, "")
         self.open_gate()
-        self.env.retry(self.letter(ABORTED))
+        self.env.retry(self.letter(ABORTED), FORCE)
         self.gets("shipped")
         self.assertEqual(len(self.requests("ok")), 1)
 

@@ -175,6 +175,19 @@ class ClockRules(Scenario):
         self.assertRegex(self.env.query_as("alice", "run", json.dumps([NOTES, SAY])), "mine$")
         self.assertEqual(self.env.query_as("alice", "run", json.dumps([["has_user"], SAY])), "somebody")
 
+    def test_an_erasure_does_not_wait_for_a_delayed_tell_and_deletes_it_unless_it_is_impersonal(self):
+        later = {"after_ms": HOUR_MS}
+        self.says(
+            ["tell", self.a, [["note", "personal "]], later],
+            ["tell", self.a, [["has_user"], ["note"]], {**later, "impersonal": True}],
+            ["say", "sent"],
+        )
+        self.gets("sent")
+        self.env.erase("alice")
+        self.env.wait(HOUR_MS)
+        self.has_notes(self.a, "nobody")
+        self.letter("was erased", self.a)
+
     def test_workflows_count_once_whatever_the_order_and_the_crashes(self):
         for seed in range(1, 21):
             with self.subTest(seed=seed):

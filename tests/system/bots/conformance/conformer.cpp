@@ -218,7 +218,16 @@ bool catches_failure(const json& step) {
   return step[0] == "try" || step[0] == "ask_within" || (is_group && options_of(step, 2).value("catch", false));
 }
 
+/// Returns the exception that is being handled, unless it was thrown while compensating or there is nothing to undo.
+std::exception_ptr start_undos(script& run) {
+  if (run.undos.empty())
+    throw;
+  run.steps = std::exchange(run.undos, {});
+  return std::current_exception();
+}
+
 dialogue run_script(context& c, script run) {
+  std::exception_ptr failed;
   for (auto step = run.next(); !step.is_null(); step = run.next()) {
     const std::string verb = step[0];
     const bool is_call = verb == "call" || verb == "try";
@@ -253,18 +262,24 @@ dialogue run_script(context& c, script run) {
         take_step(c, step, run);
       }
     } catch (const call_failed& why) {
-      if (!catches_failure(step))
-        throw;
-      run.last = describe(why);
+      if (catches_failure(step))
+        run.last = describe(why);
+      else
+        failed = start_undos(run);
+    } catch (...) {
+      failed = start_undos(run);
     }
   }
+  if (failed)
+    std::rethrow_exception(failed);
 }
 
-/// Returns the script that the message's file holds, or else a script that replies with a description of the message.
+/// Returns the script that the message or its file holds, or else a script that replies with a description of the
+/// message.
 std::string script_of_other_message(context& c) {
   const auto say = [](const std::string& text) { return json::array({json::array({"say", text})}).dump(); };
   if (c.message().type != "signet.file")
-    return say("other: " + c.message().type);
+    return c.text().starts_with("[[") ? std::string{c.text()} : say("other: " + c.message().type);
   std::ifstream file{c.file(), std::ios::binary};
   const std::string content{std::istreambuf_iterator<char>{file}, {}};
   return content.starts_with("[[") ? content : say(c.file_name() + ": " + content);

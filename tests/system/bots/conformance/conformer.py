@@ -11,11 +11,13 @@
     unstable, echo                          a text that is different in every run; `last`
     unstable_http                           posts a body that is different in every run
     tell_last KEY                           has box/KEY append `last` to its state
+    undo SCRIPT                             if an exception leaves the script, such scripts run in reverse order, and it is raised again
+    reject TEXT                             refuses with "Not that." if `last` ends with this text
     only RELEASE STEP, repeat COUNT STEP    in a repeated step, a first argument "#" is the number of the repetition
 
 The release "p" is a second bot, "partner". Actors of the kind "brief" have one attempt, wait a second for an outage, and skip dead letters.
 An error that is a script is run by the dead letter handler. The bot and the kind "box" have the query "run", whose text is a script
-without waits. A file may hold a script too. conformer_workflow.py lists further steps.
+without waits. A file or a message of another type may hold a script too. conformer_workflow.py lists further steps.
 """
 import itertools
 import json
@@ -39,6 +41,7 @@ class Script(WorkflowSteps):
     def __init__(self, c, release, text):
         self.c, self.version_name, self.steps, self.last, self.held = c, release, json.loads(text), "", None
         self.table, self.calls = c.table("notes"), []
+        self.undos, self.signal = [], None
 
     def __iter__(self):
         while self.steps:
@@ -58,6 +61,14 @@ class Script(WorkflowSteps):
         self.last = self.last if result is None else str(result)
 
     async def run(self):
+        try:
+            await self.run_steps()
+            self.undos.clear()
+        finally:
+            self.steps = [step for undo in reversed(self.undos) for step in undo]
+            await self.run_steps()
+
+    async def run_steps(self):
         for verb, *arguments in self:
             if verb in ("all", "first", "one"):
                 self.last = await self.wait(verb, *arguments)
@@ -131,6 +142,12 @@ class Script(WorkflowSteps):
 
     def do_refuse(self, sentence):
         self.c.refuse(sentence)
+
+    def do_reject(self, text):
+        self.c.validate(not self.last.endswith(text), "Not that.")
+
+    def do_undo(self, script):
+        self.undos.append(script)
 
     def do_fail(self, error):
         raise signet_bot.Error(error)
@@ -278,6 +295,9 @@ def make(release):
         else:
             c.reply(f"{c.file_name()}: {content}")
 
+    def take_other(c):
+        return run(c) if c.body.startswith(b"[[") else c.reply("other: " + c.message["type"])
+
     def run_without_waits(c, text=None):
         script = Script(c, release, text or c.text)
         for step in script:
@@ -296,7 +316,7 @@ def make(release):
     bot.actor_kind("brief", attempts=1, retry_ms=1_000, pause=False).on("text")(run)
     bot.on("Notes")(run_typed)
     bot.on("signet.file")(read_file)
-    bot.on("message")(lambda c: c.reply("other: " + c.message["type"]))
+    bot.on("message")(take_other)
     bot.on("timer:")(run)
     bot.on("sealed")(lambda c: c.reply("sealed"))
     bot.on("online")(lambda c: Script(c, release, "[]").do_note("+"))

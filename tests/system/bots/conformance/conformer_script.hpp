@@ -21,6 +21,8 @@ struct script {
   /// The members of the latest step "all", "first" or "one". A sleep has no call.
   std::vector<signet::bots::wait_handle> members{};
   std::vector<std::optional<signet::bots::call_answer<>>> calls{};
+  std::optional<signet::bots::signal_wait<>> signal{};
+  std::deque<json> undos{}; ///< their steps, in the order in which they would run
 
   script(std::string of, std::string_view text)
       : release{std::move(of)}, steps(json::parse(text).get<std::deque<json>>()) {}

@@ -16,6 +16,10 @@ std::string joined(const std::vector<std::string>& parts) {
   return out;
 }
 
+std::string describe_sender(const signal_wait<>& signal) {
+  return (signal.user().is_zero() ? "" : signal.user().hex()) + " " + signal.sender();
+}
+
 std::string outcome_of(const call_answer<>& call) {
   if (call.succeeded())
     return std::string{call.result()};
@@ -92,6 +96,10 @@ call_answer<> step_of(context& c, const json& member, const script& run) {
   const auto work = [&](const std::string& key, const std::stop_token& stop) {
     if (member[2][0] == "echo")
       return run.last;
+    if (member[2][0] == "key_if")
+      return c.config(member[2][1].get<std::string>(), "").empty()
+                 ? do_work(c, run.release, json::array({member[2][2], key}), stop)
+                 : key;
     return member[2][0] == "step_key" ? key : do_work(c, run.release, member[2], stop);
   };
   return c.run(member[1].get<std::string>(), work, options);
@@ -119,7 +127,7 @@ void create_members(context& c, const json& members, script& run) {
       run.calls.emplace_back();
       run.members.push_back(c.sleep(milliseconds{member[1].get<std::int64_t>()}));
     } else if (member[0] == "signal") {
-      run.members.push_back(*run.calls.emplace_back(c.signal(member[1].get<std::string>())));
+      run.members.push_back(*run.calls.emplace_back(run.signal.emplace(c.signal(member[1].get<std::string>()))));
     } else {
       run.members.push_back(*run.calls.emplace_back(member[0] == "run" ? step_of(c, member, run) : call_of(c, member)));
     }
@@ -140,6 +148,14 @@ bool use_workflow(context& c, const std::string& verb, const json& step, script&
   const auto text = [&](std::size_t place) { return step[place].get<std::string>(); };
   if (verb == "outcomes")
     run.last = outcomes_of(run);
+  else if (verb == "signal_from")
+    run.last = describe_sender(run.signal.value());
+  else if (verb == "signal_reply")
+    run.signal.value().reply(step.size() > 1 ? text(1) : run.last);
+  else if (verb == "reject")
+    c.validate(!run.last.ends_with(text(1)), "Not that.");
+  else if (verb == "undo")
+    run.undos.insert(run.undos.begin(), step[1].begin(), step[1].end());
   else if (verb == "cancel_work")
     c.cancel(options_of(step, 2).value("kind", "box"), key_of(step[1]));
   else if (verb == "every")

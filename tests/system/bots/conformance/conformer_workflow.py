@@ -5,6 +5,7 @@
                                             ["run", NAME, WORK, POLICY?]. Options: timeout_ms, catch.
                                             The result is "RESULT,RESULT", "INDEX:RESULT" or "RESULT"; that of a sleep is empty.
     outcomes                                for each call of the latest of these steps, its result or its failure, joined by commas
+    signal_from, signal_reply TEXT          for the latest signal among the members: "USER SENDER"; answers it
     tell_many KEYS SCRIPT                   KEYS is a list, or "table" for the keys of the table
     cancel_work KEY [OPTIONS]               cancels what was sent to box/KEY. Options: kind
     every NAME MS SCRIPT, cron NAME RULE ZONE SCRIPT
@@ -14,6 +15,7 @@
 
 WORK is a step that does not wait, or one of these: ["step_key"] gives the idempotency key, ["decline", TEXT] fails finally, ["crash"] ends the
 process, ["block"] never returns, ["block_loop"] also blocks the event loop, and ["until_stopped", TEXT] prints "TEXT runs" and later "TEXT stopped".
+["key_if", SETTING, VERB] gives the key once that setting exists, and until then does [VERB, KEY].
 
 A failure that is caught leaves "late: SENTENCE", "cancelled: SENTENCE" or "failed: SENTENCE".
 """
@@ -72,9 +74,14 @@ class WorkflowSteps:
     def member(self, verb, *rest):
         if verb == "run":
             return self.c.run(rest[0], lambda key: self.work(key, *rest[1]), **dict(*rest[2:]))
-        return self.mail(self.c.call, *rest) if verb == "call" else getattr(self.c, verb)(*rest)
+        if verb == "signal":
+            self.signal = self.c.signal(*rest)
+            return self.signal
+        return self.mail(self.c.call, *rest) if verb == "call" else self.c.sleep(*rest)
 
     def work(self, key, verb, *rest):
+        if verb == "key_if":
+            return key if self.c.config(rest[0], "") else self.work(key, rest[1], key)
         if verb == "decline":
             raise signet_bot.CallFailed(*rest)
         own = {
@@ -105,6 +112,12 @@ class WorkflowSteps:
 
     def do_outcomes(self, _):
         return ",".join(map(outcome, self.calls))
+
+    def do_signal_from(self, _):
+        return f"{self.signal.user or ''} {self.signal.sender}"
+
+    def do_signal_reply(self, text):
+        self.signal.reply(text)
 
     def do_cancel_work(self, key, options=None):
         self.c.cancel((options or {}).get("kind", "box"), key)

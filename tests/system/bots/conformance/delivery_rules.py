@@ -19,20 +19,6 @@ class DeliveryRules(Scenario):
         )
         self.gets("1234567")
 
-    def test_erasure_treats_a_delayed_tell_as_pending_mail(self):
-        self.hold(self.a)
-        self.says(
-            ["tell", self.a, [["note", "personal "]], {"after_ms": 200}],
-            ["tell", self.a, [["has_user"], ["note"], ["send_to", self.ids["bob"]]], {"after_ms": 300, **IMPERSONAL}],
-            ["say", "sent"],
-        )
-        self.gets("sent")
-        self.env.erase("alice")
-        self.open_gate()
-        self.gets("hello", who="bob")
-        self.has_notes(self.a, "nobody")
-        self.letter("was erased", self.a)
-
     def test_an_interval_continues_after_a_dead_letter_and_on_a_new_release(self):
         self.says(["now"], SAY, ["every", "t", 1_000, [PAY, ["only", "1", ["fail", "bug"]], DUE, SAY, ["cancel", "t"]]])
         start = int(self.next_message())

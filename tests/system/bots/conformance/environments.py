@@ -67,7 +67,7 @@ class PythonWorld:
         self.name, self.world = bot, signet_testing.World(*bots, seed=seed)
         self.world.config["service"] = "https://service.invalid/"
         self.world.services = dict.fromkeys(("pay", "charge", "ship"), self.serve)
-        self.drop, self.wait = self.world.drop, self.world.advance
+        self.drop, self.cancel_letter, self.wait = self.world.drop, self.world.cancel_letter, self.world.advance
         self.configure = self.world.config.__setitem__
 
     def retry(self, letter, force=False):
@@ -327,14 +327,17 @@ class RealNode:
         try:
             self.admin("retry", letter=letter, force=force)
         except AdminError as why:
-            assert "cannot be retried: " in str(why), why
+            assert "cannot be retried: " in str(why) and "has moved on" not in str(why), why
 
     def drop(self, letter):
         self.admin("drop", letter=letter)
 
+    def cancel_letter(self, letter):
+        self.admin("cancel", letter=letter)
+
     def erase(self, name):
         self.people[name].is_erased = True
-        self.order("member", "erase", self.people[name].identity.permalink.hex())
+        self.node.admin("/retention", "erase", who=self.people[name].identity.permalink.hex())  # it does not wait
 
     def deploy(self, release):
         if self.release != release:

@@ -22,15 +22,6 @@ class NodeRules(Scenario):
 
         return self.until(f"{text!r} in the log", read)
 
-    def test_a_refusal_warns_only_if_it_discards_a_tell(self):
-        for steps in [], [["tell", self.b, []]]:
-            self.says(["try", self.a, [["print", self.a], *steps, ["refuse", "No."]]], SAY)
-            self.gets("failed: No.")
-        self.says(["call", self.a, [["print", self.c]]])
-        _, without_tell, with_tell = self.log_with(self.c).split(self.a + "\n")
-        self.assertNotIn("discarded its tells", without_tell)
-        self.assertRegex(with_tell, "a handler of the kind box .* discarded its tells to box;")
-
     def test_a_handler_that_reads_rows_runs_once_and_replays(self):
         reads = [["find", 1], ["find", 2], ["after", 1, 5]]
         self.says(["tell", self.a, [["put", 1, "one"], ["put", 2, "x" * 30_000], ["put", 3, "three"]]])

@@ -1,5 +1,5 @@
 """The rules of redeploys and retries."""
-from tests.system.bots.conformance.scenario import BRIEF, COULD_NOT, FORCE, GATE, PAY, RELEASE, SAY, SEND, Scenario
+from tests.system.bots.conformance.scenario import BRIEF, FORCE, GATE, PAY, RELEASE, SAY, SEND, Scenario
 
 
 class ReleaseRules(Scenario):
@@ -62,16 +62,13 @@ class ReleaseRules(Scenario):
             ["call", self.b, [["note", "credit"]]],
             ["send", "done"],
         ]
-        self.says(
-            ["try", self.a, transfer],
-            SAY,
-            ["call", self.a, [["call", self.c, []], ["note", "between"]]],
-            ["say", "other work"],
-        )
-        self.gets("failed: " + COULD_NOT, "other work")
+        self.says(["call", self.a, transfer], ["say", "answered"])
+        letter = self.letter("bug")
+        self.says(["call", self.a, [["call", self.c, []], ["note", "between"]]], ["say", "other work"], who="bob")
+        self.gets("other work", who="bob")
         self.env.deploy("2")
-        self.env.retry(self.letter("bug"))
-        self.gets("done")
+        self.env.retry(letter)
+        self.gets("done", "answered")
         self.has_notes(self.b, "debit credit")
         self.gets_nothing_more()
         self.assertEqual((self.env.letters(), len(self.requests("ok"))), ([], 1))
@@ -137,21 +134,20 @@ class ReleaseRules(Scenario):
         self.gets("done")
         self.has_no_letters()
 
-    def test_a_retry_ignores_a_deadline_that_has_passed(self):
+    def test_a_forced_retry_ignores_a_deadline_that_has_passed(self):
         self.says(["try", self.a, [["only", "1", ["fail", "bug"]], ["note", "done"]], {"within_ms": 2_500}])
         letter = self.letter("bug")
         self.env.wait(2_600)
         self.env.deploy("2")
-        self.env.retry(letter)
+        self.env.retry(letter, FORCE)
         self.has_no_letters()
         self.has_notes(self.a, "done")
 
     def test_one_letter_is_resumed_while_the_actor_stands_at_another(self):
         bug = ["only", "1", ["fail", "first"]]
-        self.says(
-            ["try", self.a, [["call", self.b, []], bug, ["call", self.b, []], ["send", "resumed"]]],
-            ["tell", self.a, [["fail", "second"]]],
-        )
+        self.says(["call", self.a, [["call", self.b, []], bug, ["call", self.b, []], ["send", "resumed"]]])
+        self.letter("first")
+        self.says(["tell", self.a, [["fail", "second"]]], who="bob")
         self.letter("second")
         self.env.deploy("2")
         self.env.retry(self.letter("first"))

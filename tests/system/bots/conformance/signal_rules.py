@@ -10,10 +10,12 @@ from tests.system.bots.conformance.scenario import (
     SEND,
     TYPED,
     Scenario,
+    refusal,
 )
 
 SIGNAL = ["signal", "text"]
 NEXT = ["one", [SIGNAL], CATCH]
+REJECTS_ONE, FROM = ["reject", "1"], ["signal_from"]
 
 
 class SignalRules(Scenario):
@@ -49,6 +51,69 @@ class SignalRules(Scenario):
         self.has_notes(self.a, "7")
         self.env.replay(f"box/{self.a}")
 
+    def test_a_signal_names_its_sender_and_the_person_behind_it(self):
+        self.starts(*[NEXT, FROM, SEND] * 3)
+        bob = self.ids["bob"]
+        for tell, sender in (
+            (["tell", self.a, 1], "user/" + bob),
+            (["tell", self.b, [["call", self.a, 1]]], "box/" + self.b),
+            (
+                ["tell", self.b, [["tell", self.a, 1, {"kind": "conformer/box"}]], {"kind": "partner/box"}],
+                "partner/box/" + self.b,
+            ),
+        ):
+            self.says(tell, who="bob")
+            self.gets(f"{bob} {sender}")
+
+    def test_the_reply_to_a_signal_goes_to_its_caller_or_to_the_person_who_has_told(self):
+        replies = [NEXT, ["signal_reply"]]
+        self.says(["call", self.a, [["send", "begun"], *replies * 2, ["say_typed", "to the first caller"]], TYPED], SAY)
+        self.gets("begun")
+        self.says(["call", self.a, 1], SAY, ["tell", self.a, 2], who="bob")
+        self.gets("1", "2", who="bob")
+        self.gets("to the first caller")
+        self.env.replay(f"box/{self.a}")
+
+    def test_a_call_that_is_a_signal_is_answered_once_and_before_the_next_wait(self):
+        again = [["catch", ["signal_reply", "again"]], SEND]
+        self.starts(NEXT, ["signal_reply", "once"], *again, NEXT, ["one", [["sleep", 1]]], *again)
+        self.says(["call", self.a, 1], SAY, ["call", self.a, 2], SAY, who="bob")
+        self.gets("once", "", who="bob")
+        for _ in range(2):
+            self.assertIn("this signal has had its answer", self.next_message())
+
+    def test_a_refused_signal_rolls_back_its_turn_and_is_awaited_again_without_any_undo(self):
+        undos = [["undo", [["tell", self.b, [["note", "told"]]]]], ["undo", [["call", self.b, [["note", "called"]]]]]]
+        self.starts(*undos, NEXT, ["note"], ["signal_reply", "taken"], REJECTS_ONE, SEND)
+        self.says(["try", self.a, 1], SAY, ["tell", self.a, 1], who="bob")
+        self.gets("failed: Not that.", refusal("Not that."), who="bob")
+        self.says(["call", self.a, 2], SAY, who="bob")
+        self.gets("taken", who="bob")
+        self.gets("2")
+        self.has_notes(self.a, "2")
+        self.has_notes(self.b, "")
+        self.assertEqual(self.env.letters(), [])
+        self.env.replay(f"box/{self.a}")
+
+    def test_a_refused_signal_leaves_the_other_members_and_the_timeout_of_its_wait(self):
+        gate = ["run", "gate", ["required_setting", self.a]]
+        rival = ["call", self.b, [["one", [gate]], SAY]]
+        timed = ["one", [SIGNAL], {**CATCH, "timeout_ms": 1_500}]
+        self.starts(["first", [SIGNAL, rival]], REJECTS_ONE, SEND, timed, REJECTS_ONE, SEND)
+        self.says(["try", self.a, 1], SAY, who="bob")
+        self.gets("failed: Not that.", who="bob")
+        self.env.configure(self.a, "open")
+        self.gets("1:open")
+        self.says(["tell", self.a, 1], who="bob")
+        self.gets(refusal("Not that."), who="bob")
+        self.gets(LATE)
+
+    def test_a_refusal_after_several_signals_ends_the_handler(self):
+        self.starts(["all", [SIGNAL, SIGNAL]], ["note"], REJECTS_ONE)
+        self.says(["tell", self.a, 2], ["tell", self.a, 1], who="bob")
+        self.gets(refusal("Not that."))
+        self.has_notes(self.a, "2,1")
+
     def test_a_delayed_tell_is_a_signal_when_it_is_due(self):
         self.says(["tell", self.a, 3, {"after_ms": 3_600_000}])
         self.starts(NEXT, SEND, NEXT, SEND)
@@ -82,13 +147,13 @@ class SignalRules(Scenario):
         self.gets("1", "made by 22")
         self.has_notes(self.a, "x")
 
-    def test_an_erasure_of_the_sender_deletes_a_recorded_signal_unless_it_is_impersonal(self):
+    def test_an_erasure_cancels_a_handler_that_has_taken_a_personal_signal_of_that_person(self):
         self.says(*(["tell", key, [NEXT, SEND, NEXT, SEND]] for key in (self.a, self.b)), ["say", "begun"])
         self.gets("begun")
         self.says(["tell", self.a, 1], ["tell", self.b, 2, IMPERSONAL], who="bob")
         self.gets_in_any_order("1", "2")
         self.env.erase("bob")
-        self.letter("the journal of this handler was deleted", self.a)
+        self.gets(CANCELLED)
         self.says(["tell", self.b, 3])
         self.gets("3")
 

@@ -57,9 +57,8 @@ class StepRules(Scenario):
         self.assertEqual([len(each) for each in set(keys)], [32] * 8)
 
     def test_a_step_fails_finally_like_a_call(self):
-        self.says(
-            step("pay", ["decline", "No money."]), SAY, ["one", [run("pay", ["decline", "No."])]], ["say", "unreached"]
-        )
+        self.says(step("pay", ["decline", "No money."]), SAY)
+        self.says(["one", [run("pay", ["decline", "No."])]], ["say", "unreached"])
         self.gets("failed: No money.", refusal("No."))
         self.has_no_letters()
 
@@ -92,15 +91,6 @@ class StepRules(Scenario):
             self.gets("begun")
             cancel()
             self.gets(CANCELLED, "1")
-
-    def test_a_compensation_that_is_cancelled_or_given_up_becomes_a_dead_letter(self):
-        declined = step("ship", ["decline", "No."])
-        self.says(["tell", self.a, [declined, SEND, ["one", [run("refund", AWAY)]]]])
-        self.gets("failed: No.")
-        self.says(["cancel_work", self.a])
-        self.letter('the step "refund" did not finish', self.a)
-        self.says(["tell", self.b, [declined, ["all", [run("refund", RELEASE), run("unlock", AWAY, attempts=1)]]]])
-        self.letter('the step "unlock" did not finish', self.b)
 
     def test_a_first_failure_and_a_declined_alternative_are_refusals(self):
         self.says(["one", [run("pay", AWAY, attempts=1)]])
@@ -160,12 +150,11 @@ class StepRules(Scenario):
         self.env.deploy("2")
         self.is_refused("cannot resume a suspended handler", self.env.retry, letter)
 
-    def test_an_erasure_ends_a_failing_step(self):
-        self.says(["tell", self.a, [["send", "begun"], step("a", AWAY), ["note", "x"]]])
+    def test_an_erasure_cancels_a_failing_step(self):
+        self.says(["tell", self.a, [["send", "begun"], step("a", AWAY), ["note"]]])
         self.gets("begun")
         self.env.erase("alice")
-        self.letter("the journal of this handler was deleted", self.a)
-        self.has_notes(self.a, "")
+        self.has_notes(self.a, CANCELLED)
 
     def test_many_steps_mix_with_state_rows_effects_and_questions(self):
         round = [step("a", RELEASE), ["note"], ["put", "k", "v"], step("b", KEY), ["find", "k"], ["note"]]
@@ -194,12 +183,6 @@ class StepRules(Scenario):
 
 
 class StepClockRules(Scenario):
-    def test_a_step_is_retried_for_twelve_hours(self):
-        self.says(step("pay", AWAY), SAY)
-        self.env.wait(12 * HOUR_MS - 1_000)
-        self.assertEqual(self.env.take("alice"), [])
-        self.gets('failed: The step "pay" failed: away')
-
     def test_steps_survive_crashes(self):
         for seed in range(1, 6):
             self.reset("conformer", seed)

@@ -19,10 +19,16 @@ from tests.system.bots.conformance.delivery_rules import DeliveryRules
 from tests.system.bots.conformance.determinism_rules import DeterminismRules
 from tests.system.bots.conformance.effect_rules import EffectRules
 from tests.system.bots.conformance.environments import BUILD, HERE, CppWorld, PythonNode, PythonWorld, RealNode
-from tests.system.bots.conformance.erasure_rules import ErasureRules
+from tests.system.bots.conformance.erasure_rules import ErasureDeadlineRules, ErasureRules
 from tests.system.bots.conformance.fan_out_rules import FanOutRules
 from tests.system.bots.conformance.mistake_rules import MistakeRules
 from tests.system.bots.conformance.node_rules import NodeRules
+from tests.system.bots.conformance.outcome_rules import (
+    CompensationRules,
+    FailedCalleeRules,
+    FailedStepRules,
+    UnhandledInputRules,
+)
 from tests.system.bots.conformance.query_rules import QueryRules
 from tests.system.bots.conformance.release_rules import ReleaseRules
 from tests.system.bots.conformance.saga_rules import SagaRules
@@ -41,6 +47,7 @@ class ProcessRules(
     AskRules,
     StepRules,
     SignalRules,
+    CompensationRules,
     FanOutRules,
     DeterminismRules,
     ReleaseRules,
@@ -48,21 +55,34 @@ class ProcessRules(
     """On a node, a program records effects over a socket, caches every suspended handler, and continues after steps."""
 
 
-class Rules(TurnRules, ActorRules, ErasureRules, MistakeRules, DeliveryRules, QueryRules, ProcessRules):
+class Rules(
+    TurnRules, ActorRules, ErasureRules, MistakeRules, DeliveryRules, QueryRules, FailedCalleeRules, ProcessRules
+):
     pass
 
 
-class InPythonWorld(Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, unittest.TestCase):
+class WorldRules(
+    Rules,
+    SagaRules,
+    UnhandledInputRules,
+    ClockRules,
+    CheckpointClockRules,
+    StepClockRules,
+    FailedStepRules,
+    ErasureDeadlineRules,
+):
+    pass
+
+
+class InPythonWorld(WorldRules, unittest.TestCase):
     open_environment = PythonWorld
 
 
-class InCppWorld(Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, CppRules, unittest.TestCase):
+class InCppWorld(WorldRules, CppRules, unittest.TestCase):
     open_environment = CppWorld
 
 
-class InTypeScriptWorld(
-    Rules, SagaRules, ClockRules, CheckpointClockRules, StepClockRules, VerificationRules, unittest.TestCase
-):
+class InTypeScriptWorld(WorldRules, VerificationRules, unittest.TestCase):
     open_environment = TypeScriptWorld
 
 
@@ -95,7 +115,7 @@ class OnNodeInCpp(ProcessRules, CppRules, WithCpp, unittest.TestCase):
     pass
 
 
-class OnNodeInPython(Rules, Sample, OnNode, unittest.TestCase):
+class OnNodeInPython(Rules, UnhandledInputRules, Sample, OnNode, unittest.TestCase):
     node_class = PythonNode
     program = HERE / "conformer.py"
     shop = HERE.parents[3] / "bots/python/saga.py"

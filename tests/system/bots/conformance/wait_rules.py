@@ -127,6 +127,7 @@ class WaitRules(Scenario):
             ["call", self.c, [["fail", "member"]], {"kind": "brief"}],
         ]
         self.says(["tell", self.a, [["all", members, CATCH], ["only", "1", ["fail", "bug"]], OUTCOMES, SEND]])
+        self.env.drop(self.letter("member", self.c))
         letter = self.letter("bug", self.a)
         self.env.deploy("2")
         self.env.retry(letter)
@@ -149,16 +150,16 @@ class WaitRules(Scenario):
         self.says(["cancel_work", self.a])
         self.gets("1")
 
-    def test_erasure_ends_an_invocation_that_waits_for_a_group(self):
+    def test_an_erasure_cancels_a_group_but_not_its_impersonal_calls(self):
         self.hold(self.b)
         members = [["call", self.b, [["note", "kept"]], IMPERSONAL], LONG_SLEEP]
         self.says(["tell", self.a, [["send", "sent"], ["all", members], ["note", "unreached"]]])
         self.gets("sent")
         self.env.erase("alice")
+        self.letter("did not compensate", self.a)
         self.open_gate()
         self.has_notes(self.b, "kept")
         self.has_notes(self.a, "")
-        self.letter("journal", self.a)
 
     def test_http_all_does_not_repeat_the_requests_that_were_answered(self):
         self.says(["http_all", [AT_GATE, PAYMENT]], SAY, ["http_all", []], SAY, ["call", self.a, []], ["say", "done"])

@@ -96,6 +96,8 @@ json obey(world& w, const std::string& verb, const json& what) {
     w.retry(what[1], {}, {.force = what.back() == true});
   else if (verb == "drop")
     w.drop(what[1]);
+  else if (verb == "cancel_letter")
+    w.cancel_letter(what[1]);
   else if (verb == "deploy")
     w.deploys(conformer_release(name));
   else if (verb == "cancel")
