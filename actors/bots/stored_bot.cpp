@@ -192,6 +192,10 @@ bool stored_bot::is_cancelled_by_erasure(const permalink& user) {
 
 bool stored_bot::is_cancelled_through_caller(const open_call& call) { return signet::is_cancelled_through_caller(store_.read(), call); }
 
+bool stored_bot::outlasts_erasure(const open_call& call, const storage::bot_user_key& callee) {
+  return signet::outlasts_erasure(store_.read(), call, callee);
+}
+
 bool stored_bot::is_awaited(const open_call& call) { return is_call_awaited(store_.read(), call); }
 
 lane_tail stored_bot::lane(const permalink& recipient) {

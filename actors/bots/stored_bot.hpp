@@ -39,6 +39,7 @@ public:
   bool is_erased(const permalink& user) override;
   bool is_cancelled_by_erasure(const permalink& user) override;
   bool is_cancelled_through_caller(const open_call& call) override;
+  bool outlasts_erasure(const open_call& call, const storage::bot_user_key& callee) override;
   status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) override;
   std::optional<storage::invocation_row> invocation_of(const permalink& user, std::uint64_t letter) override;
   cause_content content_of(const permalink& user, const bot_cause& cause, bool with_signature) override;

@@ -22,7 +22,9 @@ error refusal_for(outcome_code code) {
       return {ec::unknown_identity,
               "the recipient is not published in this cluster, was erased, or is a bot that is not deployed; "
               "a new person must run: signet id publish NAME"};
-    case outcome_code::rate_limited: return {ec::quota, "a quota of the account or of the recipient is used up"};
+    case outcome_code::rate_limited:
+      return {ec::quota, "a quota of the account or of the recipient is used up, or the account has too many dead "
+                         "letters at this bot, which an operator must retry or drop"};
     case outcome_code::file_missing:
       return {ec::unavailable, "the cluster no longer has the uploaded file; send it again"};
     case outcome_code::too_large:

@@ -143,7 +143,10 @@ void erase_person(applying& at, const permalink& who) {
 /// True: the person has unfinished work, which gets time to compensate. The reaper then repeats the command.
 bool postpone_erasure(applying& at, const retention_command& what) {
   // Stored data: logs below level 5.
-  if (at.level < level_of_outcomes || is_erasure_due(at.txn, what.who, std::max(at.now, what.until)))
+  if (at.level < level_of_outcomes)
+    return false;
+  // The reaper names the time by which it has decided, because the time of the log may differ from its clock.
+  if (is_erasure_due(at.txn, what.who, value(what.until) != 0 ? what.until : at.now))
     return false;
   if (!is_being_erased(at.txn, what.who)) {
     begin_erasure(at.txn, what.who, at.now);

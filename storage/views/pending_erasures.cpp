@@ -29,12 +29,6 @@ bool has_step_about(const read_txn& txn, const permalink& who, const bot_user_ke
   return out;
 }
 
-bool awaits_erasure(const read_txn& txn, const bot_user_key& actor, const invocation_row& suspended) {
-  return std::ranges::any_of(read_pending_erasures(txn), [&](const pending_erasure& each) {
-    return each.who == actor.user || has_step_about(txn, each.who, actor, suspended.id);
-  });
-}
-
 /// False: the cancellation of an earlier invocation is still set. Its turn may be running, so it must not move.
 bool set_cancellation(write_txn& txn, const bot_user_key& actor, std::uint64_t invocation) {
   const timer_name name = timers::cancellation{};
@@ -56,11 +50,13 @@ void cancel_once(write_txn& txn, const bot_user_key& actor) {
   put<table::invocations>(txn, {actor.bot, actor.user}, *suspended);
 }
 
-bool can_run(const read_txn& txn, const mail_key& key, const mail_row& mail) {
-  const auto& place = key.place;
-  return get<table::mailboxes>(txn, {key.bot, mail.to, place.answers, place.index, place.item}) &&
-         !find_bot(txn, key.bot).value_or(bot_row{}).paused &&
-         read_conversation(txn, key.bot, mail.to).status == conversation_status::running;
+bool can_run(const read_txn& txn, const bot_user_key& actor) {
+  return !find_bot(txn, actor.bot).value_or(bot_row{}).paused &&
+         read_conversation(txn, actor.bot, actor.user).status == conversation_status::running;
+}
+
+bool is_waiting(const read_txn& txn, const mail_key& key, const mail_row& mail) {
+  return get<table::mailboxes>(txn, {key.bot, mail.to, key.place.answers, key.place.index, key.place.item}).has_value();
 }
 
 /// A first turn that has failed before it acted has left nothing half done.
@@ -97,11 +93,19 @@ bool is_being_erased(const read_txn& txn, const permalink& who) {
   return txn.count(table::pending_erasures::ref) > 0 && get<table::pending_erasures>(txn, {who});
 }
 
+bool awaits_erasure(const read_txn& txn, const bot_user_key& actor, std::uint64_t invocation) {
+  return std::ranges::any_of(read_pending_erasures(txn), [&](const pending_erasure& each) {
+    return each.who == actor.user || has_step_about(txn, each.who, actor, invocation);
+  });
+}
+
 std::vector<bot_user_key> find_personal_invocations(const read_txn& txn, const permalink& who) {
   std::vector<bot_user_key> out;
-  for (const auto& each : read_bots(txn))
-    if (const auto work = read_open_work(txn, each.bot, who); work.suspended || work.begun)
+  for (const auto& each : read_bots(txn)) {
+    const auto work = read_open_work(txn, each.bot, who);
+    if ((work.suspended && work.suspended->pinned) || ((work.suspended || work.begun) && can_run(txn, {each.bot, who})))
       out.push_back({each.bot, who});
+  }
   scan<table::rows_about>(txn, who.view(), [&, rows = txn.rows_so_far()](const about_key& key, empty_value) {
     const bot_user_key actor{key.row.bot, key.row.actor};
     const bool is_new = key.person == who && actor.user != who && (out.empty() || out.back() != actor);
@@ -118,7 +122,7 @@ std::vector<bot_user_key> find_personal_invocations(const read_txn& txn, const p
 bool has_personal_mail(const read_txn& txn, const permalink& who) {
   bool out = false;
   scan<table::mail>(txn, {}, [&, rows = txn.rows_so_far()](const mail_key& key, const mail_row& mail) {
-    out = mail.head.about == who && can_run(txn, key, mail);
+    out = mail.head.about == who && is_waiting(txn, key, mail) && can_run(txn, {key.bot, mail.to});
     txn.forget_rows(rows);
     return !out;
   });
@@ -159,13 +163,13 @@ void cancel_for_erasure(write_txn& txn, const permalink& bot, const bot_turn& tu
     return;
   if (suspended->is_cancelled_by_erasure) {
     // The journal was deleted during this turn, and that deletion has relied on the timer that the turn has used up.
-    if (is_cancellation && suspended->calls && !awaits_erasure(txn, actor, *suspended))
+    if (is_cancellation && suspended->calls && !awaits_erasure(txn, actor, suspended->id))
       set_cancellation(txn, actor, suspended->id);
     return;
   }
   const auto state = read_invocation_status(txn, {bot, turn.user}).wait.state;
   const bool is_idle = state == invocation_state::sleeping || state == invocation_state::waiting;
-  if (is_idle && awaits_erasure(txn, actor, *suspended))
+  if (is_idle && awaits_erasure(txn, actor, suspended->id))
     cancel_once(txn, actor);
 }
 

@@ -18,7 +18,10 @@ struct pending_erasure {
 std::vector<pending_erasure> read_pending_erasures(const read_txn& txn);
 bool is_being_erased(const read_txn& txn, const permalink& who);
 
-/// The conversations and actors with an unfinished invocation that the erasure of this person would delete.
+/// Whether a pending erasure will delete the journal of this invocation.
+bool awaits_erasure(const read_txn& txn, const bot_user_key& actor, std::uint64_t invocation);
+/// The conversations and actors with an unfinished invocation that the erasure of this person would delete. A paused or
+/// stopped conversation counts only if its invocation is suspended and pinned.
 std::vector<bot_user_key> find_personal_invocations(const read_txn& txn, const permalink& who);
 /// Whether mail on behalf of this person waits for an actor that is neither paused nor stopped.
 bool has_personal_mail(const read_txn& txn, const permalink& who);

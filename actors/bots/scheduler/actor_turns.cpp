@@ -4,6 +4,7 @@
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "actors/bots/scheduler/erasure_turns.hpp"
 #include "actors/bots/scheduler/key_ids.hpp"
 #include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
@@ -533,6 +534,7 @@ std::optional<result_refusal> take_result(scheduler_context& context, conversati
     return result_refusal{*wrong};
   if (auto wrong = writer.add_timers())
     return result_refusal{*wrong};
+  spare_impersonal_calls(context, queue, *of.inputs, turn);
   note_cancellation(context, queue, of.inputs->content.what, turn);
   if (of.is_given_up()) {
     turn.pause = result.rule.pause.value_or(turn.pause) && !(turn.span && turn.span->is_killed);

@@ -115,8 +115,9 @@ public:
   virtual bool is_erased(const permalink& user) = 0;
   /// Whether a pending erasure has cancelled the invocation that is suspended in this conversation.
   virtual bool is_cancelled_by_erasure(const permalink& user) = 0;
-  /// See the function of this name in erasure_turns.hpp.
+  /// These two: see erasure_turns.hpp.
   virtual bool is_cancelled_through_caller(const open_call& call) = 0;
+  virtual bool outlasts_erasure(const open_call& call, const storage::bot_user_key& callee) = 0;
   /// Whether this client may send that type to that actor: see check_client_access.
   virtual status check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) = 0;
   /// See storage::read_mailbox.

@@ -1,9 +1,11 @@
 #include "actors/bots/scheduler/erasure_turns.hpp"
 
+#include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
@@ -12,18 +14,35 @@ namespace {
 /// A cycle of calls between bots is found only when its deadlines expire.
 constexpr int callers_followed_max = 64;
 
-/// The call that has started the suspended invocation of the actor that has made `call`.
-std::optional<open_call> find_call_above(const storage::read_txn& txn, const open_call& call, std::uint64_t id) {
-  const auto origin = find_stored_origin(id, [&](const std::string& from, const auto& visit) {
-    storage::scan_actor_rows(txn, {call.bot, call.actor, from}, visit);
+/// The call that has started this invocation.
+std::optional<open_call> find_call_of(const storage::read_txn& txn, const storage::bot_user_key& actor,
+                                      std::uint64_t invocation) {
+  const auto origin = find_stored_origin(invocation, [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(txn, {actor.bot, actor.user, from}, visit);
   });
   if (!origin || origin->mail.kind != bots::mail_kind::call)
     return std::nullopt;
-  open_call out{call.bot, id_of_actor(origin->mail.actor), origin->mail.call};
-  for (const auto& each : origin->mail.bot.empty() ? decltype(storage::read_bots(txn)){} : storage::read_bots(txn))
+  open_call out{actor.bot, id_of_actor(origin->mail.actor), origin->mail.call};
+  if (origin->mail.bot.empty())
+    return out;
+  for (const auto& each : storage::read_bots(txn))
     if (each.row.name == origin->mail.bot)
       out.bot = each.bot;
   return out;
+}
+
+/// The call that this cancellation names, if the turn that has made it is not durable yet.
+const bot_mail* find_unwritten_call(const conversation_queue& queue, const permalink& caller, const bot_mail& cancel) {
+  for (const auto& each : queue.ended())
+    for (const auto& mail : each.turn.mail)
+      if (each.turn.user == caller && mail.head.what == mail_head::kind::call && mail.head.call == cancel.head.call)
+        return &mail;
+  return nullptr;
+}
+
+bool is_resumed_by_cancellation(const turn_inputs& inputs, const bot_turn& turn) {
+  const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
+  return came != nullptr && came->cancels && turn.marks.resumes && turn.cause.letter == 0;
 }
 
 /// Mail and the timers of the node continue work that has begun.
@@ -45,12 +64,40 @@ bool is_cancelled_through_caller(const storage::read_txn& txn, open_call call) {
     const auto caller = storage::read_open_work(txn, call.bot, call.actor).suspended.value();
     if (caller.is_cancelled_by_erasure || caller.is_shielded)
       return true;
-    const auto above = find_call_above(txn, call, caller.id);
+    const auto above = find_call_of(txn, {call.bot, call.actor}, caller.id);
     if (!above)
       break;
     call = *above;
   }
   return false;
+}
+
+bool outlasts_erasure(const storage::read_txn& txn, const open_call& call, const storage::bot_user_key& callee) {
+  const auto suspended = storage::read_open_work(txn, callee.bot, callee.user).suspended;
+  if (suspended && find_call_of(txn, callee, suspended->id) == call)
+    return !storage::awaits_erasure(txn, callee, suspended->id);
+  for (const auto rows = txn.rows_so_far();
+       const auto& place : storage::read_mailbox(txn, callee.bot, callee.user, {}, SIZE_MAX)) {
+    const auto mail = storage::get<storage::table::mail>(txn, {callee.bot, place}).value_or(storage::mail_row{});
+    if (mail.head.what == mail_head::kind::call && open_call{mail.from_bot, mail.from, mail.head.call} == call)
+      return !storage::is_being_erased(txn, mail.head.about);
+    txn.forget_rows(rows);
+  }
+  return false;
+}
+
+void spare_impersonal_calls(scheduler_context& context, const conversation_queue& queue, const turn_inputs& inputs,
+                            bot_turn& turn) {
+  if (!is_resumed_by_cancellation(inputs, turn) || !context.reads.is_cancelled_by_erasure(turn.user))
+    return;
+  std::erase_if(turn.mail, [&](const bot_mail& mail) {
+    if (mail.head.call == 0 || !decode_mail(mail.content).cancels)
+      return false;
+    if (const auto* call = find_unwritten_call(queue, turn.user, mail))
+      return call->head.about.is_zero();
+    return context.reads.outlasts_erasure({context.standing.id, turn.user, mail.head.call},
+                                          {mail.bot, id_of_actor(mail.actor)});
+  });
 }
 
 bool is_skipped_for_erasure(scheduler_context& context, const loaded_conversation& where,
@@ -69,9 +116,8 @@ bool is_skipped_for_erasure(scheduler_context& context, const loaded_conversatio
 }
 
 bool is_abandoned_for_erasure(scheduler_context& context, const turn_inputs& inputs, const bot_turn& turn) {
-  const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
-  return came != nullptr && came->cancels && turn.marks.resumes && turn.cause.letter == 0 &&
-         inputs.invocation->pinned && does_nothing(turn) && context.reads.is_cancelled_by_erasure(turn.user);
+  return is_resumed_by_cancellation(inputs, turn) && inputs.invocation->pinned && does_nothing(turn) &&
+         context.reads.is_cancelled_by_erasure(turn.user);
 }
 
 } // namespace signet
