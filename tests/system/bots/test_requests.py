@@ -149,6 +149,12 @@ class Erasure(Serving):
         program.write_text(source)
         self.bots = {name: bytes.fromhex(self.order("bot", "deploy", program, *flags)[-1]["identity"])}
 
+    def erase_at_once(self, who: str, bot: str) -> None:
+        """An erasure does not wait for the running turns of a paused bot."""
+        self.order("bot", "pause", bot)
+        self.order("member", "erase", who)
+        self.order("bot", "resume", bot)
+
     def test_a_handler_that_is_executing_during_an_erasure_commits_nothing(self) -> None:
         service = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         service.settimeout(60)
@@ -156,7 +162,7 @@ class Erasure(Serving):
         says = self.person("caller")
         says(str(service.getsockname()[1]), answers=0)
         with service.accept()[0]:
-            self.order("member", "erase", says.who)
+            self.erase_at_once(says.who, "caller")
         wait_for("the dead letter", lambda: len(self.node.dead_letters("caller")) == 1)
         self.node.stop()
         self.node.verify()
@@ -202,9 +208,9 @@ class Erasure(Serving):
         says = self.person("courier")
         says(*[f"https://{self.service.host}/held"] * 2, answers=0)
         wait_for("the first requests", lambda: len(self.service.asked) == 4)
-        self.order("member", "erase", says.who)
+        self.erase_at_once(says.who, "courier")
         self.service.released.set()
-        wait_for("the dead letters", lambda: len(self.node.dead_letters("courier")) == 2)
+        wait_for("the dead letters", lambda: len(self.node.dead_letters("courier")) == 3)
         wait_for("the impersonal request", lambda: len(self.service.asked) >= 5)
         self.node.stop()
         self.node.verify()

@@ -1,5 +1,6 @@
 """signet invocation and signet trace, on real nodes."""
 import unittest
+from typing import Any
 
 from tests.system.support.desk import PROGRAM, Desk, line_of
 from tests.system.support.operating import Operating
@@ -118,6 +119,58 @@ class Invocations(Desk, Operating):
         self.order("bot", "drop", "desk", whole[2]["letter"])
         self.assertEqual(self.listed("--state", "dead"), [])
 
+    def test_finished_invocations_are_listed_with_their_contents_until_these_are_erased(self) -> None:
+        def shown(actor: str, state: str) -> dict[str, Any]:
+            record = self.wait_for_state(actor, state)["record"]
+            return dict(self.order("invocation", "show", "desk", "--record", record)[0])
+
+        self.found_with_bot(PROGRAM)
+        self.start("call waiting", "x", "waiting", who="him")
+        self.order("bot", "cancel", "desk", "--actor", "job/x")
+        cancelled = shown("job/x", "cancelled")
+        self.assertEqual(cancelled["input"], {"kind": "call", "type": "text", "text": "waiting"})
+        self.assertEqual([each["kind"] for each in cancelled["results"]], ["refusal"])
+        self.start("call refuse", "no", "refused", who="bob")
+        self.start("call idle", "yes", "done")
+        self.wait_for_messages("alice", 1)
+        done = shown(f"user/{self.permalink_of('alice')}", "done")
+        self.assertEqual(done["input"]["text"], "call idle yes")
+        self.assertRegex(done["results"][0]["text"], "^idle 1 ")
+        self.assertIn(
+            "message text: call idle yes",
+            self.try_order("invocation", "show", "desk", "--record", done["record"]).stdout,
+        )
+
+        for key in "abc":
+            self.start("dead", key)
+        self.order("bot", "drop", "desk", 1)
+        failed = self.listed("--state", "failed", "--kind", "job")
+        self.assertEqual(
+            [(each["actor"], each.get("letter")) for each in failed], [("job/c", 3), ("job/b", 2), ("job/a", None)]
+        )
+        page = self.try_order("invocation", "list", "--state", "failed", "--kind", "job", "--limit", 2, "--json")
+        self.assertEqual(
+            self.listed("--state", "failed", "--kind", "job", "--after", page.stderr.split()[-1]), failed[2:]
+        )
+        count = len(self.listed("--state", "failed"))
+        self.assertEqual(self.order("bot", "stats", "desk")[0]["failed_invocations"], count)
+        self.assertIn(f"failed invocations {count}", self.try_order("status").stdout)
+
+        him = self.permalink_of("him")
+        self.order("member", "erase", him)
+        self.assertEqual(shown("job/x", "cancelled")["input"], {"kind": "call", "type": ""})
+        for state in "done", "refused", "cancelled", "failed":
+            self.assertEqual(self.listed("--state", state, "--search", him), [])
+        for record in "0.0", "1.0", "x", done["record"] + "000":
+            self.assertIn(
+                "no finished invocation", self.try_order("invocation", "show", "desk", "--record", record).stderr
+            )
+        self.order("bot", "remove", "desk", "--yes")
+        self.order("bot", "deploy", PROGRAM)
+        self.assertEqual(self.listed("--state", "done") + self.listed("--state", "failed"), [])
+        self.node.stop()
+        self.node.verify()
+
     def test_a_trace_follows_a_message_through_a_call(self):
         self.found_with_bot(PROGRAM)
         link = self.send("alice", "desk", "call idle x")["link"]
@@ -149,7 +202,7 @@ class Invocations(Desk, Operating):
         self.start("call sleeping", "x", "sleeping", who="him")
         (conversation,) = self.listed("--kind", "user")
         self.order("member", "erase", conversation["actor"].removeprefix("user/"))
-        wait_for("the end of both", lambda: [each["state"] for each in self.invocations()] == ["dead"])
+        wait_for("the reports of both", lambda: [each["state"] for each in self.invocations()] == ["dead"] * 2)
         self.start("sleeping")
         self.order("bot", "remove", "desk", "--yes")
         wait_for("an empty list", lambda: not self.invocations())

@@ -169,7 +169,7 @@ BOOST_FIXTURE_TEST_CASE(erasing_a_person_repeats_no_turn_of_another, juggling) {
   while (run_one(hosts.begin()->first)) {
   }
   const auto runs = ran;
-  must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[0].id()}));
+  erase_at_once(people[0].id());
   advance(5'000);
   BOOST_TEST((texts(1) == lines{"2"} && ran == runs));
 }
@@ -245,7 +245,7 @@ BOOST_FIXTURE_TEST_CASE(a_request_is_repeated_with_its_key_after_a_crash, juggli
 
 BOOST_FIXTURE_TEST_CASE(erasing_a_person_blocks_no_actor_that_waits_for_their_call, juggling) {
   says(0, {"tell b fail bug", "tell a put k private", "call a call b add 5"});
-  must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[0].id()}));
+  erase_at_once(people[0].id());
   order(todo::drop, 1);
   says(1, {"call a list 9", "call b add 0"});
   BOOST_TEST(texts(1) == (lines{".", "0"}));

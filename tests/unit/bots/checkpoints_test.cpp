@@ -261,7 +261,7 @@ BOOST_AUTO_TEST_CASE(an_erasure_deletes_the_results_of_an_actor) {
     courier_service.is_down = true;
     s.says(0, script, 3'000);
     BOOST_TEST(s.stores_results());
-    s.must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = s.people[0].id()}));
+    s.erase_at_once(s.people[0].id());
     s.run_retention();
     BOOST_TEST(!s.stores_results(), script);
     const auto calls = courier_service.calls;

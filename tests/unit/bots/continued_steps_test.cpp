@@ -409,7 +409,7 @@ BOOST_AUTO_TEST_CASE(an_erasure_discards_the_turn_and_leaves_nothing) {
   run_step();
   deliver_all();
   run_step();
-  must_apply(retention_entry({.what = retention_command::kind::person, .node = "n0", .who = people[0].id()}));
+  erase_at_once(people[0].id());
   deliver_all();
   feed(bot_changed{});
   run_steps();

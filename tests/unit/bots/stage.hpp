@@ -80,6 +80,11 @@ struct stage {
       throw std::runtime_error("refused: " + std::string{name(done.code)});
     return done.index;
   }
+  /// No invocation gets the time to compensate: the second command says that the deadline has passed.
+  void erase_at_once(const permalink& who) {
+    for (const auto until : {wall_ms{}, wall_ms{UINT64_MAX}})
+      must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = who, .until = until}));
+  }
   /// In an epoch of its own. The turn has no messages.
   void commit_by_hand(bot_turn turn) {
     must_apply(bot_started_entry(bot()));

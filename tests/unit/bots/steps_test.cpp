@@ -276,7 +276,7 @@ BOOST_AUTO_TEST_CASE(an_erasure_stops_the_steps_and_deletes_their_results) {
   says(0, "ab");
   order(command::pause);
   finish('a');
-  must_apply(retention_entry({.what = retention_command::kind::person, .node = "n0", .who = people[0].id()}));
+  erase_at_once(people[0].id());
   feed(bot_changed{});
   BOOST_TEST(running() == "");
   BOOST_TEST(stopped == 1U);

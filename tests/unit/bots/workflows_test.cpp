@@ -84,7 +84,7 @@ using todo = bot_order_given::kind;
 struct flowing : sdk_stage {
   explicit flowing(std::uint64_t seed = 1, bot_rules rules = {}) : sdk_stage{flows_program(), rules, seed} {}
   void erase_person(std::size_t who) {
-    must_apply(retention_entry({.what = retention_command::kind::person, .node = "a", .who = people[who].id()}));
+    erase_at_once(people[who].id());
     feed(bot_changed{});
   }
   const permalink job = id_of_actor("job/a");

@@ -2,6 +2,7 @@
 // under the newest epoch; all turns and messages of an entry count, or none. What is refused leaves no trace in any table.
 #include "storage/apply/apply.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/letters.hpp"
 
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/view_world.hpp"
@@ -835,6 +836,7 @@ BOOST_AUTO_TEST_CASE(a_dropped_letter_is_forgotten_also_while_it_is_tried_again)
   BOOST_TEST(refuses(s.world, bot_ordered_entry({s.echo.id(), order::retry, letter, {}}), ec::not_found));
 }
 
+// Stored data: logs below level 5.
 BOOST_AUTO_TEST_CASE(of_the_dead_letters_at_which_nobody_waits_the_oldest_go) {
   bot_world s;
   s.say(s.bob);

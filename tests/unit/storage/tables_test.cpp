@@ -187,6 +187,13 @@ BOOST_AUTO_TEST_CASE(the_same_holds_for_the_rows_of_bots) {
     check_value(bot_state_row{{random() % 2 == 0, some_bytes(random, 500)}}, true);
     check_value(bot_queue_row{some_number<log_index>(random), some_number<inbox_position>(random), some_leaves(random)});
     check_value(due_row{some_number<wall_ms>(random)});
+    const auto flag = [&] { return random() % 2 == 0; };
+    check_value(letter_terms_row{{static_cast<letter_kind>(random() % 4), user, {bot, user, random()}, flag(), flag()},
+                                 static_cast<retry_mode>(random() % 3)});
+    check_value(letter_count_row{random()});
+    check_value(invocation_row{random(), some_number<log_index>(random), static_cast<std::uint32_t>(random()), flag(), flag(), flag(),
+                               flag(), flag(), flag(), flag(), flag(), flag()},
+                true);
     check_value(dead_letter_row{user, some_number<log_index>(random), some_number<wall_ms>(random),
                                 static_cast<std::uint32_t>(random()), some_cause(random), some_bytes(random, 4'096),
                                 some_text(random, 512), some_text(random, 4'096), some_outside(random)});

@@ -183,6 +183,13 @@ struct sample {
     world.apply(level_raised_entry(4));  // lists the open invocations
     for (int i = 0; i < 2; ++i)  // the second redacts the first
       world.apply(push_changed_entry({alice.id(), alice.device(), true, bytes(8, 1)}));
+    world.apply(level_raised_entry(5));
+    auto late = world.join();
+    world.apply(batch_entry(world.batch(late, bot.id()).serialised));
+    auto letter = set_aside(turn_of(late.id(), 1, message_at(read_inbox_head(world.txn(), bot.id()))));
+    letter.letter = {letter_kind::turn, late.id()};
+    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&letter, 1}, {}));
+    world.apply(retention_entry({.what = kind::person, .node = "a", .who = guest.id()}));  // it waits for the open invocation
   }
 
   /// Rows of records that are pruned, and still lie in the log.
