@@ -22,6 +22,7 @@ bot_rules quick_rules(const world& in) {
   out.wary_rest_ms = out.extra_host_restart_ms = 20;
   out.check_ms = 300;
   out.step_stop_ms = 50;
+  out.step_retry_ms = 150;
   if (chance how{in.seed(), 72}; how.percent(40)) {
     out.conversations_max = how.between(1, 3);
     out.tasks_read = how.between(2, 4);

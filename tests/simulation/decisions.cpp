@@ -309,6 +309,16 @@ std::string_view name(happening what) {
     case happening::member_removed: return "member_removed";
     case happening::transfer_made: return "transfer_made";
     case happening::letter_retried: return "letter_retried";
+    case happening::letter_cancelled: return "letter_cancelled";
+    case happening::letter_dropped: return "letter_dropped";
+    case happening::step_retried: return "step_retried";
+    case happening::uncaught_failure_retried: return "uncaught_failure_retried";
+    case happening::saga_booked: return "saga_booked";
+    case happening::saga_compensated: return "saga_compensated";
+    case happening::saga_compensated_for_erasure: return "saga_compensated_for_erasure";
+    case happening::saga_reported: return "saga_reported";
+    case happening::saga_deleted: return "saga_deleted";
+    case happening::signal_refused: return "signal_refused";
     case happening::turn_on_leader: return "turn_on_leader";
     case happening::turn_on_other_node: return "turn_on_other_node";
     case happening::placement_changed: return "placement_changed";

@@ -68,6 +68,16 @@ enum class happening : std::uint8_t {
   delivered_early,        ///< a session was offered messages that were not applied
   transfer_made,          ///< the bank has paid its fee and booked its debit
   letter_retried,
+  letter_cancelled,       ///< its caller had moved on
+  letter_dropped,
+  step_retried,           ///< after it had exhausted the default policy
+  uncaught_failure_retried,
+  saga_booked,
+  saga_compensated,
+  saga_compensated_for_erasure,
+  saga_reported,          ///< it has failed, and only a dead letter has said so
+  saga_deleted,           ///< by erasure or retention, so it may be unbalanced
+  signal_refused,
   turn_on_leader,         ///< one run of a program, on the node of its runner
   turn_on_other_node,
   placement_changed,      ///< a node has come or gone while hosts were running

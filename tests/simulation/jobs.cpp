@@ -133,13 +133,9 @@ void jobs::check_inputs(const std::set<std::string>& notes, std::int64_t id) con
 
 void jobs::check_replies(const read_txn& txn, const std::set<std::string>& notes) const {
   std::multiset<std::string> replies, noted;
-  const auto user = cast::get().of_workload(1 + chatting_user).id();
-  for (const auto& slice : read_inbox(txn, user, inbox_position{1}, SIZE_MAX, SIZE_MAX)) {
-    const auto loaded = load_batch(txn, slice.index);
-    for (const auto leaf : slice.leaves)
-      replies.emplace(as_text(read_object(loaded.batch.message(leaf).body).value().body));
-  }
-  std::erase_if(replies, [](const std::string& each) { return !each.starts_with("inputs"); });
+  for (const auto& each : read_replies(txn, chatting_user))
+    if (each.starts_with("inputs"))
+      replies.insert(each);
   for (const auto& note : notes)
     if (note.starts_with("inputs") && jobs_.at(std::stoll(note.substr(note.rfind(' ')))).verb == "chat")
       noted.insert(note);

@@ -47,6 +47,7 @@ constexpr known_bug known_bugs[] = {
   {"PIN_IGNORED", 500},     {"LETTER_FORGETS", 500},    {"DEADLINE_ABANDONS", 500},  {"STALE_EXECUTOR", 500},
   {"ACK_UNCOMMITTED", 500}, {"RESULTS_FORGOTTEN", 500}, {"CAUSE_UNPINNED", 500},
   {"DELIVER_UNCOMMITTED", 500}, {"DELIVER_ERASED", 500}, {"LATE_OUTCOME", 2'000},
+  {"FAILURE_UNLISTED", 500}, {"BUG_ANSWERS", 500}, {"RETRY_AFTER_UNDO", 500}, {"UNDO_CANCELLED", 500}, {"STEP_GIVEN_UP", 500},
   {"CONTENTS_UNASKED", 0, "absent_member"}, {"SEND_FOLDED", 0, "asked_for_what_is_gone"},
   {"BEGIN_UNASKED", 0, "absent_member"}, {"ROWS_UNCHECKED", 0, "wrong_row"}, {"BEGINNING_OF_ONE", 0, "beginning_of_one"},
   {"PRUNED_UNPROVEN", 0, "resent_behind_the_beginning"},

@@ -145,7 +145,8 @@ void shop::check_order(const read_txn& txn, const std::vector<std::string>& note
   require(confirmed == (status == "confirmed") && failed == (status == "failed") && said(" is reserved.") <= 1,
           "was confirmed " + std::to_string(confirmed) + " times and has failed " + std::to_string(failed) + " times");
   require(confirmed == 0 || placed.is_paid, "was not paid");
-  require(cancelled == 0 || placed.is_cancelled || is_cancelled_by_operator(id_of_actor(actor)),
+  require(cancelled == 0 || placed.is_cancelled || is_cancelled_by_operator(id_of_actor(actor)) ||
+              is_erased(placed.customer),
           "was cancelled although nobody asked for that");
   for (const std::string outcome : {"confirmed", "failed"})
     require(status == outcome || count_notes(notes, "status " + id + " shows: " + outcome) == 0,

@@ -5,8 +5,10 @@
 //
 //   every unit that was supplied is in stock or is held by an order
 //   every order has ended once, as confirmed or failed, unless it was cancelled before its start or its customer was
-//   erased a confirmed order was paid and holds all its items, and any other order holds none an order was cancelled
-//   only if its customer or the operator asked for that no query has shown an outcome that did not last
+//   erased
+//   a confirmed order was paid and holds all its items, and any other order holds none
+//   an order was cancelled only if its customer or the operator asked for that, or its customer was erased
+//   no query has shown an outcome that did not last
 
 #include "tests/simulation/workload.hpp"
 

@@ -1,13 +1,16 @@
 #include "tests/simulation/workload.hpp"
 
+#include "actors/admin/letter_orders.hpp"
 #include "actors/bots/queries/query_rules.hpp"
 #include "invocation_rules.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/invocations.hpp"
-#include "storage/views/level.hpp"
+#include "storage/views/letters.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "tests/simulation/bank.hpp"
 #include "tests/simulation/jobs.hpp"
+#include "tests/simulation/sagas.hpp"
 #include "tests/simulation/shop.hpp"
 #include "tests/support/bot_turns.hpp"
 
@@ -20,14 +23,11 @@ namespace {
 constexpr std::uint64_t workload_operator = 900;
 constexpr std::uint32_t turn_timeout_ms = 1'000; ///< a lost frame is noticed only after this time
 
-/// Release 0 is the current one.
-std::string find_version(const read_txn& txn, log_index release) {
-  return bots::read_manifest(find_release(txn, workload::identity().id(), release).value().manifest).version;
-}
-
 } // namespace
 
 std::unique_ptr<workload> workload::for_seed(world& in) {
+  if (in.seed() % 4 == 2)
+    return std::make_unique<sagas>(in);
   switch (in.seed() % 3) {
     case 0: return std::make_unique<bank>(in);
     case 1: return std::make_unique<shop>(in);
@@ -35,7 +35,8 @@ std::unique_ptr<workload> workload::for_seed(world& in) {
   }
 }
 
-workload::workload(world& in, std::string name) : world_{in}, how_{in.seed(), 71}, name_{std::move(name)} {
+workload::workload(world& in, std::string name, std::uint32_t level_min)
+    : world_{in}, how_{in.seed(), 71}, name_{std::move(name)}, level_min_{level_min} {
   world_.at(world_.now(), [this] { tick(); });
 }
 
@@ -50,11 +51,25 @@ void workload::tick() {
   const auto level = find_level(txn);
   if (std::exchange(is_below_newest_level_, level < level_newest) && level == level_newest)
     world_.count(happening::suspended_at_level_rise, txn.count(table::invocations::ref));
-  if (level >= level_of_journals)
-    act(txn);
+  finish_erasure(*leader, txn);
+  if (level >= level_min_)
+    act(world_.store(*leader));
 }
 
-void workload::act(const read_txn& txn) {
+/// As the reaper does. A run is too short for the deadline of an erasure, so some runs pretend that it has passed.
+void workload::finish_erasure(std::size_t leader, const read_txn& txn) {
+  const bool is_deadline_short = chance{world_.seed(), 73}.percent(30);
+  for (const auto& [who, deadline] : read_pending_erasures(txn)) {
+    const auto now = is_deadline_short && how_.percent(50) ? deadline : world_.true_time();
+    if (is_erasure_due(txn, who, now))
+      world_.ask(leader,
+                 {retention_entry({.what = retention_command::kind::person, .who = who, .until = now}), true, true},
+                 [](std::size_t, const result<entry_result>&) {});
+  }
+}
+
+void workload::act(const environment& store) {
+  const auto txn = store.read();
   const auto what = how_.below(100);
   const auto user = how_.below(users);
   if (is_deployed_ && !world_.quiet() && what < 55) {
@@ -65,7 +80,7 @@ void workload::act(const read_txn& txn) {
   if (is_operating_)
     return;
   if (is_deployed_ && (world_.quiet() || what < 70))
-    return tend_letters(txn);
+    return tend_letters(store);
   if (world_.quiet())
     return;
   if (!is_deployed_ || what < 82) {
@@ -116,14 +131,32 @@ void workload::send(std::size_t user) {
                 });
 }
 
-/// Only the repaired release of its own version can resume a letter. While there are faults, the operator also tries
-/// others.
-void workload::tend_letters(const read_txn& txn) {
-  const auto letters = read_dead_letters(txn, identity().id(), 0, SIZE_MAX);
+void workload::tend_letters(const environment& store) {
+  const auto letters = read_dead_letters(store.read(), identity().id(), 0, SIZE_MAX);
   if (letters.empty())
     return;
   const auto& letter = letters[how_.below(letters.size())];
+  if (!get<table::letter_retries>(store.read(), {identity().id(), letter.number}))
+    tend_letter(store, letter);
+}
+
+/// Only the repaired release of its own version can resume a letter. While there are faults, the operator also tries
+/// others.
+void workload::tend_letter(const environment& store, const dead_letter_found& letter) {
+  const auto txn = store.read();
+  const bot_order_given retry{
+      identity().id(),
+      bot_order_given::kind::retry,
+      letter.number,
+      {},
+      static_cast<std::uint64_t>(find_level(txn) >= level_of_outcomes ? retry_mode::forced : retry_mode::plain)};
+  const auto drop = plan_drop(txn, identity().id(), letter.number);
+  if (letter.row.cause.timer.is<timers::step_attempt>())
+    return give_orders({find_retry_error(store, identity().id(), letter) ? drop : retry});
   const auto& error = letter.row.error;
+  const auto terms = find_letter_terms(txn, identity().id(), letter.number).value_or(letter_terms_row{}).terms;
+  if (terms.what == letter_kind::report && is_erased(erasable_user) && error.find("eras") != std::string::npos)
+    return give_orders({drop});
   const auto actor = find_actor_name(txn, identity().id(), letter.row.user);
   const bool is_expected = error == "a bug" || error == bots::late_answer_error || error.starts_with(overdue_error) ||
                            error.starts_with("this version of the bot cannot resume") ||
@@ -132,11 +165,8 @@ void workload::tend_letters(const read_txn& txn) {
     throw finding(name_ + " has a dead letter in " + (actor.empty() ? "a conversation" : actor) + ": " + error);
   if (error.starts_with("this version") && letter.row.attempts <= 2)
     throw finding("an invocation has not continued on its own release: " + error);
-  const auto order = [&](bot_order_given::kind what) {
-    return bot_ordered_entry({identity().id(), what, letter.number, {}});
-  };
   if (bots::is_rejection(error))
-    return operate(order(bot_order_given::kind::drop));
+    return give_orders({drop});
   if (txn.count(table::letter_retries::ref) > 0)
     return;
   const auto begun_on = find_invocation_of_letter(txn, identity().id(), letter.row.user, letter.number)
@@ -146,13 +176,21 @@ void workload::tend_letters(const read_txn& txn) {
   if (find_version(txn, {}) != fitting && (world_.quiet() || ++repairs_ % 2 == 0))
     return deploy(fitting);
   world_.count(happening::letter_retried);
-  operate(order(bot_order_given::kind::retry));
+  give_orders({retry});
+}
+
+void workload::give_orders(std::vector<bot_order_given> orders) {
+  if (orders.empty())
+    return;
+  auto first = bot_ordered_entry(orders.front());
+  orders.erase(orders.begin());
+  operate(std::move(first), [this, orders](const entry_result&) { give_orders(orders); });
 }
 
 void workload::cancel_invocation(const read_txn& txn) {
   std::vector<permalink> suspended;
   scan<table::invocations>(txn, {}, [&](const invocation_key& key, const invocation_row&) {
-    if (key.letter == 0)
+    if (key.letter == 0 && may_cancel(find_actor_name(txn, key.bot, key.user)))
       suspended.push_back(key.user);
     return true;
   });
@@ -239,9 +277,26 @@ std::vector<std::string> workload::read_keys(const read_txn& txn, const std::str
   return out;
 }
 
+std::vector<std::string> workload::read_replies(const read_txn& txn, std::size_t user) {
+  std::vector<std::string> out;
+  const auto who = cast::get().of_workload(1 + user).id();
+  for (const auto& slice : read_inbox(txn, who, inbox_position{1}, SIZE_MAX, SIZE_MAX)) {
+    const auto loaded = load_batch(txn, slice.index);
+    for (const auto leaf : slice.leaves)
+      out.emplace_back(as_text(read_object(loaded.batch.message(leaf).body).value().body));
+  }
+  return out;
+}
+
+std::string workload::find_version(const read_txn& txn, log_index release) {
+  return bots::read_manifest(find_release(txn, identity().id(), release).value().manifest).version;
+}
+
 std::optional<std::string> workload::find_unfinished(const read_txn& txn) const {
   if (!read_users_waiting(txn, identity().id(), {}, 1).empty())
     return name_ + " has not read all messages";
+  if (!read_pending_erasures(txn).empty())
+    return "an erasure has not finished";
   for (const auto where : {table::mail::ref, table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref,
                            table::bot_timers::ref, table::bot_timer_names::ref})
     if (txn.last_with_prefix(where, identity().id().view()))

@@ -5,6 +5,7 @@
 
 #include "actors/requests/bot_query.hpp"
 #include "handler_store.hpp"
+#include "storage/views/level.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace signet::simulation {
@@ -13,7 +14,7 @@ class workload {
 public:
   static constexpr std::string_view overdue_error = "it took longer than";
 
-  /// The workload of this seed: bank.hpp, shop.hpp or jobs.hpp.
+  /// The workload of this seed: bank.hpp, shop.hpp, jobs.hpp or sagas.hpp.
   static std::unique_ptr<workload> for_seed(world& in);
   virtual ~workload() = default;
   static const character& identity();
@@ -37,7 +38,8 @@ public:
 protected:
   static constexpr std::size_t users = 3, erasable_user = users - 1;
 
-  workload(world& in, std::string name);
+  /// It starts when the cluster has reached `level_min`.
+  workload(world& in, std::string name, std::uint32_t level_min = storage::level_of_journals);
 
   virtual const bots::program& program(std::string_view version) const = 0;
   /// What this user sends next, in one batch.
@@ -45,6 +47,14 @@ protected:
   /// Whether this actor handles personal mail, so that an erasure may leave it a dead letter.
   virtual bool is_personal(const std::string& actor) const = 0;
   virtual void check_outcome(const storage::read_txn& txn) = 0;
+  /// Whether the operator may cancel the suspended invocation of this actor.
+  virtual bool may_cancel(const std::string&) const { return true; }
+  /// By default, the operator forces a retry, and so bypasses the checks of the admin API.
+  virtual void tend_letter(const storage::environment& store, const storage::dead_letter_found& letter);
+
+  void deploy(std::string_view version);
+  /// One after another.
+  void give_orders(std::vector<bot_order_given> orders);
 
   /// Whether neither an erasure nor retention may have deleted a message of this user before it was handled.
   bool is_handled_surely(std::size_t user) const { return !is_erased(user) && !world_.lets_go(); }
@@ -52,6 +62,10 @@ protected:
   bool is_cancelled_by_operator(const permalink& actor) const { return cancelled_.contains(actor); }
   /// The keys of one table in all actors and conversations, without the name of the table.
   static std::vector<std::string> read_keys(const storage::read_txn& txn, const std::string& table);
+  /// The bodies of the messages in a user's inbox.
+  static std::vector<std::string> read_replies(const storage::read_txn& txn, std::size_t user);
+  /// Release 0 is the current one.
+  static std::string find_version(const storage::read_txn& txn, log_index release);
 
   world& world_;
   chance how_;
@@ -59,12 +73,12 @@ protected:
 
 private:
   void tick();
-  void act(const storage::read_txn& txn);
+  void finish_erasure(std::size_t leader, const storage::read_txn& txn);
+  void act(const storage::environment& store);
   void send(std::size_t user);
-  void tend_letters(const storage::read_txn& txn);
+  void tend_letters(const storage::environment& store);
   void cancel_invocation(const storage::read_txn& txn);
   void move_invocations(const storage::read_txn& txn);
-  void deploy(std::string_view version);
   /// The operator does one thing at a time.
   void operate(bytes entry, std::function<void(const entry_result&)> then = nullptr);
 
@@ -74,6 +88,7 @@ private:
   };
 
   std::string name_;
+  std::uint32_t level_min_;
   bool is_deployed_ = false, is_operating_ = false, is_below_newest_level_ = false;
   std::array<user_state, users> users_;
   std::set<permalink> cancelled_;
