@@ -181,7 +181,8 @@ result<std::vector<bot_order_given>> plan_retry(const release_check& with, const
 }
 
 bot_order_given plan_drop(const storage::read_txn& txn, const permalink& bot, std::uint64_t letter) {
-  return {bot, order_kind::drop, letter, terms_or_default(txn, bot, letter).call.bot};
+  const auto call = terms_or_default(txn, bot, letter).call;
+  return {bot, order_kind::drop, letter, call.bot, call.number}; // a replay of the caller needs the number
 }
 
 } // namespace signet

@@ -51,6 +51,8 @@ public:
       if (auto says = parse_json(deployed->manifest); says.is_object() && says["wants_signatures"] == true)
         with_signatures_.insert(index);
     const auto* committed = std::get_if<committed_content>(&entry.what);
+    if (committed)
+      note_failed_callees(*committed);
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)
       return true;
     std::uint32_t first_message = 0;
@@ -88,6 +90,13 @@ private:
     bool lacks_messages = false, has_journals = false, has_outcomes = false, has_checkpoints = false;
     bool lacks(std::size_t part) const { return items.contains(static_cast<std::uint16_t>(first_part + part)); }
   };
+
+  /// The drop of such a letter refuses the call, and its record names only the number of that call.
+  void note_failed_callees(const committed_content& entry) {
+    for (const auto& turn : entry.turns)
+      if (turn.letter && turn.letter->call.bot == bot_ && turn.letter->call.actor == user_)
+        failed_callees_[turn.letter->call.number] = turn.user;
+  }
 
   /// A later deployment of a removed bot begins without state.
   bool forget_removed() {
@@ -204,6 +213,8 @@ private:
           if (item == turn.cause.mail.item)
             came = {user_, sent->bot, from.user, part.head, part.content};
       });
+    if (const auto* drop = std::get_if<bot_order_given>(&record.entry.what); drop && failed_callees_.contains(drop->step))
+      came = {user_, drop->bot, failed_callees_.at(drop->step), {mail_head::kind::refusal, drop->step}, to_bytes(as_bytes(dropped_call_mail))};
     const auto content = decode_mail(came.content);
     out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came, content);
     if (const auto& call = std::get<bots::actor_mail>(out.request.cause); turn.marks.resumes && call.kind == bots::mail_kind::call)
@@ -382,6 +393,7 @@ private:
   bool has_journals_ = false;  // in this epoch
   storage::open_work work_;
   std::vector<set_aside> letters_;
+  std::map<std::uint64_t, permalink> failed_callees_;  // by the number of the call
   std::set<log_index> with_signatures_;  // releases
 };
 

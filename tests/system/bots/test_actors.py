@@ -51,11 +51,13 @@ class OneNode(Juggling):
                     "call a call b refuse no",
                     "call a call b call a add 1",
                     "call c fail bug",
-                    "call c add 1",
-                    answers=6,
+                    answers=4,
                 ),
-                ["y=2 .", "3", '{"sentence":"no"}', DEADLOCK, COULD_NOT, "1"],
+                ["y=2 .", "3", '{"sentence":"no"}', DEADLOCK],
             )
+            (letter,) = wait_for("the letter of the callee", lambda: self.node.dead_letters(bot))
+            self.order("bot", "drop", bot, letter["letter"])
+            self.assertEqual(says("call c add 1", answers=2), [COULD_NOT, "1"])
             self.assertIn("box/b calls box/a calls box/b", self.shown("bot", "tail", bot))
             self.assertIn("10 turns, 0 differ", self.shown("replay", "--bot", bot, "--actor", "box/a"))
             self.assertIn("15 turns, 0 differ", self.shown("replay", "--bot", bot, "--user", says.who))
