@@ -40,7 +40,7 @@ class CancelCommand(Inquiring):
         for words, code in (["--actor", "cell/x"], 1), (["--user", "alice"], 1), ([], 73):
             refused = self.try_order("bot", "cancel", "inquirer", *words)
             self.assertEqual(refused.returncode, code, refused.stderr)
-            self.assertIn("no invocation is suspended" if words else "either --actor", refused.stderr)
+            self.assertIn("no invocation is suspended" if words else "exactly one of --actor", refused.stderr)
 
     def test_erasure_deletes_a_pending_cancellation_and_a_delayed_tell(self) -> None:
         def conversation() -> dict:

@@ -59,6 +59,46 @@ async def order(c):
 def keep(c):
     c.state = c.text
 """
+FANS_OUT = """
+@bot.on("text")
+def fan_out(c):
+    for number in range(101):
+        c.tell("cell", number, "read")
+        c.tell("keeper", "x", str(number))
+@bot.actor_kind("keeper").on("text")
+def keep(c):
+    c.table("seen").put(c.text, 1)
+    c.remind(c.text, 3_600_000)
+bot.actor_kind("cell").on("text")(lambda c: 1 / 0)
+"""
+RESERVES = """
+bot.on("text")(lambda c: c.tell("booking", "x", "go"))
+@bot.actor_kind("booking").on("text")
+async def book(c):
+    c.reply("reserved")
+    try:
+        await c.sleep(3_600_000)
+    finally:
+        c.tell("cell", "x", "released")
+@bot.actor_kind("cell").on("text")
+def keep(c):
+    c.state = c.text
+"""
+TRIP = """
+@bot.on("text")
+async def order(c):
+    try:
+        c.reply(await c.call("trip", c.text, "go"))
+    except signet_bot.CallFailed:
+        c.reply("refused")
+@bot.actor_kind("trip").on("text")
+async def trip(c):
+    try:
+        await c.sleep(1)
+    except signet_bot.CallFailed:
+        return c.reply("undone")
+    c.config("fee")
+"""
 
 
 class Invocations(Operating):
@@ -171,6 +211,49 @@ class Invocations(Operating):
         self.node.stop()
         self.node.verify()
 
+    def test_a_rollback_names_the_invocations_that_stay_and_can_move_them(self) -> None:
+        good = self.deploy(WAITS.replace("RELEASE", "good"))["release"]
+        bad = self.suspend(WAITS.replace("RELEASE", "bad"))["release"]
+        said = self.try_order("bot", "rollback", "shop").stdout
+        self.assertIn(f"stay on release {bad}: 1\n    user/{self.permalink_of('alice')}\n", said)
+        self.assertIn(f"signet bot move shop --all --from {bad}\n", said)
+        (back,) = self.order("bot", "rollback", "shop", "--release", bad)
+        self.assertNotIn("staying", back)
+        (moved,) = self.order("bot", "rollback", "shop", "--move")
+        self.assertEqual((moved["release"], moved["moved"], "staying" in moved), (good, 1, False))
+        self.order("actor", "resume", "shop", "cell/x")
+        self.assertEqual(self.replies(2), ["bad 1", "good 2"])
+
+    def test_a_list_is_complete_or_says_that_it_is_not(self) -> None:
+        self.deploy(FANS_OUT, attempts_max=1)
+        self.send("alice", "shop", "go")
+        wait_for("the dead letters", lambda: self.node.bot_stats("shop")["dead_letters"] == 101)
+        self.assertEqual(len(self.order("bot", "dead-letters", "shop")[0]), 101)
+        self.assertEqual(self.try_order("bot", "dead-letters", "shop").stdout.count("cause: tell text from user/"), 101)
+        self.assertIn("add: --after ", self.try_order("invocation", "list", "--json").stderr)
+        wait_for("the rows", lambda: self.order("actor", "state", "shop", "keeper/x")[0]["turn"] == 101)
+        state = ("actor", "state", "shop", "keeper/x", "--table", "seen", "--json")
+        self.assertRegex(self.try_order(*state).stderr, "not all timers .*\n.* not all rows .* --after")
+        self.assertNotIn("not all rows", self.try_order(*state, "--after", "90").stderr)
+
+    def test_a_caller_names_the_letter_that_it_waits_for_which_can_be_cancelled_or_dropped(self) -> None:
+        def start(who: str) -> int:
+            self.send(who, "shop", who)
+            (letter,) = wait_for("the dead letter", self.letters)
+            (caller,) = self.order("invocation", "list", "--kind", "user")[0]["invocations"]
+            self.assertEqual(caller["awaited_letters"], [{"bot": "shop", "letter": letter["letter"]}])
+            self.assertIn(
+                f"call trip/{who}, dead letter {letter['letter']}", self.try_order("invocation", "list").stdout
+            )
+            self.assertIn("its caller waits", self.try_order("bot", "dead-letters", "shop").stdout)
+            return int(letter["letter"])
+
+        self.deploy(TRIP, attempts_max=1)
+        self.order("bot", "cancel", "shop", "--letter", start("alice"))
+        self.assertEqual(self.replies(1), ["undone"])
+        self.assertIn("its waiting caller is refused", self.try_order("bot", "drop", "shop", start("bob")).stdout)
+        self.assertEqual(self.replies(1, "bob"), ["refused"])
+
     def test_a_removed_bot_takes_nothing_and_its_name_begins_empty(self):
         before = self.suspend()
         self.send("alice", "shop", "three")
@@ -265,6 +348,28 @@ class Invocations(Operating):
             json.dumps(self.order("bot", "state", "shop", "--user", "alice")[0]["state"][:3]),
             json.dumps([2**64 - 1, -(2**63), 0.1]),
         )
+
+    def test_a_pending_erasure_is_listed_survives_a_restart_and_lets_its_invocation_compensate(self):
+        def status() -> tuple[bool, bool, bool]:
+            (member,) = (each for each in self.order("member", "list") if each["who"] == him)
+            return member["banned"], member["erasing"], member["erased"]
+
+        self.deploy(RESERVES)
+        self.send("him", "shop", "book")
+        self.wait_for_messages("him", 1)
+        him = self.signet("id", "show", "him", "--permalink").stdout.strip()
+        self.order("bot", "pause", "shop")
+        (pending,) = self.node.admin("/retention", "erase", who=him)["pending_erasures"]
+        self.assertEqual((pending["who"], pending["invocations"]), (him, 1))
+        self.node.stop()
+        self.node.start()
+        self.assertEqual(status(), (True, True, False))
+        self.assertIn(him, self.try_order("retention", "erasures").stdout)
+        self.order("bot", "resume", "shop")
+        wait_for("the deletion", lambda: status() == (True, False, True))
+        self.assertEqual((self.order("actor", "state", "shop", "cell/x")[0]["state"], self.letters()), ("released", []))
+        self.node.stop()
+        self.node.verify()
 
     def test_erasure_cancels_seals_and_leaves_objects_writable(self):
         self.deploy(

@@ -32,6 +32,11 @@ class Actors(GatewayTest):
     def ask(self, key, text, headers=None):
         return self.client.request("POST", f"{JOB}{key}?wait", text.encode(), headers).json["reply"]["text"]
 
+    def start(self, key: str, text: str, headers: dict[str, str] | None = None) -> str:
+        """Returns the path of a request that stays open."""
+        response = self.client.request("POST", f"{JOB}{key}?wait=1", text.encode(), headers, 202)
+        return f"{JOB}{key}/{response.json['id']}"
+
     def state(self, key):
         return self.client.request("GET", f"/v1/queries/desk/job/{key}/state").json
 
@@ -42,6 +47,9 @@ class Actors(GatewayTest):
         for method in "GET", "POST":
             self.client.request(method, callback)
         self.assertIn(self.client.request("POST", hook["path"], b"hi", status=None).status, (200, 202))
+        waiting = self.start("described", "waiting")
+        self.client.request("POST", waiting + "/cancel", status=202)
+        self.client.request("GET", waiting, status=None)
         described = [
             each for item in DESCRIPTION["paths"].values() for key, each in item.items() if key != "parameters"
         ]
@@ -67,6 +75,51 @@ class Actors(GatewayTest):
         self.assertRegex(self.ask("bad", "hi"), "^hi 1 ")
         self.client.request("GET", "/v1/queries/desk/job/bad/state?text=No.", status=422)
         self.assertNotIn(b"Zero", self.client.request("GET", "/v1/queries/desk/job/bad/broken", status=500).body)
+
+    def test_an_outcome_is_fetched_after_a_restart_and_after_it_has_left_the_inbox(self) -> None:
+        once = {"Idempotency-Key": "fetched"}
+        path = self.start("fetched", "waiting", once)
+        self.client.request("GET", path, status=202)
+        other = Client(self.gateway, self.add_account(allow="desk"))
+        other.request("GET", path, status=404)
+        other.request("POST", path + "/cancel", status=404)
+        self.client.request("GET", path.replace("fetched", "other"), status=404)
+        self.client.request("GET", path[:-1], status=400)
+        self.gateway.restart()
+        other.request("POST", f"{JOB}fetched?type=Go&wait", b"0")
+        self.client.acknowledge(*self.client.wait_for_inbox(1))
+        self.gateway.restart()
+        self.assertRegex(self.client.request("GET", path).json["reply"]["text"], "^waiting 1 ")
+        self.assertRegex(self.ask("fetched", "waiting", once), "^waiting 1 ")
+
+    def test_a_cancellation_ends_only_its_own_request_also_before_it_starts(self) -> None:
+        suspended, skipped, kept = (self.start("cancelled", text) for text in ("sleeping", "skipped", "kept"))
+        for path in skipped, suspended:
+            self.client.request("POST", path + "/cancel", status=202)
+        for path in skipped, suspended:
+            self.assertIn("cancelled", self.client.request("GET", path + "?wait", status=422).json["detail"])
+        self.assertRegex(self.client.request("GET", kept + "?wait").json["reply"]["text"], "^kept 2 ")
+        self.client.request("POST", kept + "/cancel", status=202)
+        self.client.request("GET", kept)
+        wait_for("the acknowledgements", lambda: not self.client.inbox())
+
+    def test_a_request_is_open_while_its_handler_is_a_dead_letter(self) -> None:
+        paths = {}
+        for key in "retried", "dropped":
+            response = self.client.request("POST", f"/v1/actors/desk/fragile/{key}?wait=1", b"", status=202)
+            paths[key] = f"/v1/actors/desk/fragile/{key}/{response.json['id']}"
+
+        def find_letters() -> dict[str, int]:
+            listed = self.order("invocation", "list", "--kind", "fragile", "--state", "dead")[0]["invocations"]
+            return {each["actor"]: each["letter"] for each in listed} if len(listed) == len(paths) else {}
+
+        letters = wait_for("the dead letters", find_letters)
+        self.client.request("GET", paths["retried"], status=202)
+        self.order("bot", "config", "desk", "answer=repaired")
+        self.order("bot", "retry", "desk", letters["fragile/retried"])
+        self.order("bot", "drop", "desk", letters["fragile/dropped"])
+        self.assertEqual(self.client.request("GET", paths["retried"] + "?wait").json["reply"]["text"], "repaired")
+        self.client.request("GET", paths["dropped"] + "?wait", status=500)
 
     def test_only_what_a_kind_lists_is_reachable(self):
         for method, path in (
@@ -129,7 +182,7 @@ class Actors(GatewayTest):
         self.client.request("POST", f"{JOB}retried?wait&type=Go", b"0")
         self.order("bot", "config", "desk", "repaired=yes")
         (letter,) = self.order("invocation", "list", "--search", "retried")[0]["invocations"]
-        self.order("bot", "retry", "desk", letter["letter"])
+        self.order("bot", "retry", "desk", letter["letter"], "--force")
         own = wait_for("its callback", lambda: self.state("retried"))
         self.stranger.request("POST", other, b'"other"', status=410)
         self.stranger.request("POST", own, b'"own"')
@@ -159,7 +212,8 @@ class Actors(GatewayTest):
 
     def test_a_wait_times_out_if_its_callback_is_not_used(self):
         self.ask("unused", "deadline 100")
-        wait_for("its end", lambda: not self.order("invocation", "list", "--search", "unused")[0]["invocations"])
+        listed = ("invocation", "list", "--state", "failed", "--search", "unused")
+        wait_for("its end", lambda: self.order(*listed)[0]["invocations"])
 
     def test_the_last_failure_of_a_step_is_in_the_log_of_the_node(self):
         self.client.request("POST", f"{JOB}twice?wait", b"twice", status=422)

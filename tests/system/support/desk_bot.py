@@ -6,6 +6,7 @@ from signet_bot import HOUR_MS, Bot, CallFailed
 bot = Bot("desk")
 job = bot.actor_kind("job", open_to_clients=["text", "Broken", "Repairable", "Go", "state", "broken"], attempts=100)
 bot.actor_kind("closed").on("text")(lambda c: c.reply("reached"))
+bot.actor_kind("fragile", open_to_clients=["text"]).on("text")(lambda c: c.reply(c.config("answer")))
 
 
 @bot.on("text")
