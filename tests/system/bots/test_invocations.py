@@ -362,7 +362,7 @@ class Invocations(Operating):
         (pending,) = self.node.admin("/retention", "erase", who=him)["pending_erasures"]
         self.assertEqual((pending["who"], pending["invocations"]), (him, 1))
         self.node.stop()
-        self.node.start()
+        self.serving(self.node)
         self.assertEqual(status(), (True, True, False))
         self.assertIn(him, self.try_order("retention", "erasures").stdout)
         self.order("bot", "resume", "shop")

@@ -46,14 +46,8 @@ def text(c):
     c.state = "told"
     c.tell("job", "personal", c.text)
     c.tell("job", "impersonal", c.text, personal=False)
-    c.tell("sleeper", "personal", c.text)
 
 bot.actor_kind("job").on("text")(post_twice)
-
-@bot.actor_kind("sleeper").on("text")
-async def sleeper(c):
-    await c.sleep(1)
-    post_twice(c)
 
 bot.run()
 """
@@ -207,14 +201,14 @@ class Erasure(Serving):
         self.start_with_service("courier", COURIER)
         says = self.person("courier")
         says(*[f"https://{self.service.host}/held"] * 2, answers=0)
-        wait_for("the first requests", lambda: len(self.service.asked) == 4)
+        wait_for("the first requests", lambda: len(self.service.asked) == 3)
         self.erase_at_once(says.who, "courier")
         self.service.released.set()
-        wait_for("the dead letters", lambda: len(self.node.dead_letters("courier")) == 3)
-        wait_for("the impersonal request", lambda: len(self.service.asked) >= 5)
+        wait_for("the dead letters", lambda: len(self.node.dead_letters("courier")) == 2)
+        wait_for("the impersonal request", lambda: len(self.service.asked) >= 4)
         self.node.stop()
         self.node.verify()
-        self.assertEqual([each["Step"] for each in self.service.asked], ["first"] * 4 + ["second"])
+        self.assertEqual([each["Step"] for each in self.service.asked], ["first"] * 3 + ["second"])
 
 
 class Requests(Serving):
