@@ -248,8 +248,8 @@ class Context:
         """A step: `await` runs `function(idempotency_key)` outside of the turn, and gives its recorded result.
 
         The function may block or be async, and returns a JSON value or bytes. If it raises CallFailed, so does the await.
-        Other exceptions and timeouts are retried, for 12 hours unless `attempts` or `retry_ms` is given. A replay skips
-        the function, so it must not change the handler's variables.
+        Other exceptions and timeouts are retried. Without `attempts` or `retry_ms`, the step waits for an operator after
+        12 hours. A replay skips the function, so it must not change the handler's variables.
         """
         if not (isinstance(name, str) and name and callable(function)):
             raise Error('c.run takes a name and a function, as in c.run("charge", lambda key: charge(order, key))')

@@ -6,7 +6,7 @@ import { checkOptions } from './options.js'
 import { STEP_SENDER, type Content, type StepPolicy, type TurnResult } from './protocol.js'
 import { toJson, toMilliseconds } from './values.js'
 
-/** Without `attempts` and `retryFor`, a step is retried for 12 hours. */
+/** Without `attempts` and `retryFor`, a step is retried for 12 hours, and then waits for an operator. */
 export interface StepOptions {
   /** Of one attempt, in milliseconds. The default is 10 minutes, and the limit is 24 hours. */
   timeout?: number

@@ -131,7 +131,7 @@ BOOST_AUTO_TEST_CASE(everybody_is_served_after_an_hour_of_outage) {
 BOOST_AUTO_TEST_CASE(strangers_unknown_kinds_and_rings_are_named) {
   world w{{stranger_program(), juggler_program()}};
   w.user("alice").sends("juggler/box");
-  w.user("alice").got("juggler/box: This could not be done.");
+  w.user("alice").got("juggler/box: This actor is not open to your bot.");
   w.user("alice").sends("juggler/bag");
   w.user("bob", "juggler").sends("call a call b call a add 1");
   const auto letters = w.dead_letters();

@@ -68,6 +68,7 @@ SIGNET_BOT(payer) {
 }
 
 SIGNET_BOT(greeter) {
+  on_text([](auto&) {});
   on_online([](auto& c) { c.reply("Welcome back."); });
   on_offline([](auto& c) { c.remind("away", 1h); });
   on_timer("away", [](auto& c) { c.reply("We miss you."); });
