@@ -3,6 +3,7 @@ import collections
 import itertools
 import json
 import pathlib
+import random
 import time
 
 from .line_service import start_service
@@ -33,14 +34,25 @@ class Bank:
     def deploy(self, sequence: int, is_broken: bool = False) -> None:
         source = pathlib.Path(__file__).with_name("bank_bot.py").read_text().replace("VERSION", str(time.time_ns()))
         program = self.env.cluster.directory / "bank.py"
-        program.write_text(source.replace("SETTINGS", json.dumps([sequence, is_broken, self.service.server_address])))
+        asks_for_approvals = self.env.newer is None  # in 0.4.0, the refusal of a signal ends its handler
+        settings = [sequence, is_broken, asks_for_approvals, self.service.server_address]
+        program.write_text(source.replace("SETTINGS", json.dumps(settings)))
         self.env.bots["bank"] = self.env.command("bot", "deploy", program, "--allow-network")["identity"]
 
     def request_transfer(
         self, sender: Person, source: int, target: int, amount: int, within_ms: int = 3_600_000
-    ) -> bool:
+    ) -> int | None:
+        """Returns the number of the transfer if it was acknowledged."""
         request = {"id": next(self.ids), "from": source, "to": target, "amount": amount, "within_ms": within_ms}
-        return sender.send(self.env.bots["bank"], json.dumps(request), type="Transfer") is not None
+        is_acknowledged = sender.send(self.env.bots["bank"], json.dumps(request), type="Transfer") is not None
+        return request["id"] if is_acknowledged else None
+
+    def audit(self) -> Json:
+        """What the accounts have gained, and the numbers of the transfers in their debits, credits and undos."""
+        query = f"audit{random.getrandbits(32)}"
+        reply = next(each for each in self.env.ask_bot(self.env.alice, "bank", query, query) if each.startswith(query))
+        books: Json = json.loads(reply.split(" ", 1)[1])
+        return books
 
     def dead_letters(self) -> list[Json]:
         """Those that a handler has caused. The others report a late answer, and are dropped."""

@@ -28,7 +28,8 @@ def check_replies(env: Environment, order: Order, status: str) -> None:
 
 
 def check_order(env: Environment, order: Order, status: str) -> None:
-    may_be_unknown = not order.is_acknowledged or order.is_cancelled or env.operation in ("restore", "retention")
+    may_be_deleted = env.operation in ("restore", "retention") or order.customer.name not in env.people
+    may_be_unknown = not order.is_acknowledged or order.is_cancelled or may_be_deleted
     if status not in ("confirmed", "failed") and not (status == "unknown" and may_be_unknown):
         raise Finding("saga-unfinished", f"order {order.id} is {status}")
     if status == "confirmed" and not order.is_paid:
@@ -38,8 +39,9 @@ def check_order(env: Environment, order: Order, status: str) -> None:
 
 
 def check_sale(env: Environment, shop: Shop, sale: Sale, statuses: dict[str, str]) -> None:
-    """An erasure ends the orders of its person where they are, so they may hold their items or not."""
-    erased = [order for order in sale.orders if order.customer.name not in env.people]
+    """An erasure lets the orders of its person compensate. One that a restore repeats ends them where they are."""
+    is_abrupt = env.operation != "erase_person"
+    erased = [order for order in sale.orders if is_abrupt and order.customer.name not in env.people]
     others = [order for order in sale.orders if order not in erased]
     for order in others:
         if statuses.get(order.id) not in ("confirmed", "failed"):
