@@ -92,7 +92,8 @@ trip sagas::draw_trip(std::size_t user) {
            .declined_at = place_or_nowhere(35, trip_operations - 1),
            .outage_at = place_or_nowhere(40, end_of_trip - 1),
            .bug_in_trip = place_or_nowhere(50, end_of_trip),
-           .bug_in_callee = place_or_nowhere(50, end_of_trip)};
+           .bug_in_callee = place_or_nowhere(50, end_of_trip),
+           .has_bug_in_handler = how_.percent(30)};
   // Such a trip stays half done after a cancellation or a refused call, or if a caller can act on its failure.
   if (user != erasable_user && out.begins != trip::start::called && how_.percent(25)) {
     out.ends = trip::on_failure::no_handler;
@@ -126,7 +127,7 @@ void sagas::tend_letter(const environment& store, const dead_letter_found& lette
   }
   const auto version = find_version(store.read(), {});
   const bool is_broken = version.ends_with("broken");
-  if (is_broken && (world_.quiet() || how_.percent(30)))
+  if (is_broken && (how_.percent(world_.quiet() ? 60 : 15)))
     return deploy(version.substr(0, 1));
   const auto replay = [&](log_index release, bots::turn_request request) -> result<bots::turn_result> {
     request.bot = bot;

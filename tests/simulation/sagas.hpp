@@ -17,7 +17,10 @@ namespace signet::simulation {
 
 class sagas final : public workload {
 public:
-  explicit sagas(world& in) : workload{in, "sagas", storage::level_of_outcomes} {}
+  explicit sagas(world& in)
+      : workload{in,
+                 "sagas",
+                 {.level_min = storage::level_of_outcomes, .broken_percent = 80, .early_erasure_percent = 40}} {}
   bots::turn_result run(std::string_view version, bots::turn_request request, bots::handler_store& handlers) override;
   bots::handler_store::prepared_step prepare_step(std::string_view version, bots::turn_request request,
                                                   bots::handler_store& handlers) override;

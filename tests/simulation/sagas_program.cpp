@@ -35,6 +35,10 @@ public:
     if (is_broken_ && it_.bug_in_trip == place)
       throw bots::error{"a bug"};
   }
+  void reach_handler() const {
+    if (is_broken_ && it_.has_bug_in_handler)
+      throw bots::error{"a bug"};
+  }
   bots::call_answer<> perform(int place) const {
     reach(place);
     const auto wait = is_step_of_trip(place) ? run_step(place) : c_.call("account", it_.account(place), request(place));
@@ -100,6 +104,7 @@ dialogue book_as_saga(context& c, const trip_booking booking) {
     note_for_trip(c, it.id, "booked");
     co_return;
   } catch (const call_failed& why) { // C++ allows no co_await here
+    booking.reach_handler();
     failure = std::current_exception();
     note_for_trip(c, it.id, name_of_failure(why));
     if (place)
@@ -213,7 +218,7 @@ std::string trip::to_text() const {
   auto out = std::to_string(id);
   for (const auto field : {static_cast<int>(begins), static_cast<int>(ends), static_cast<int>(needs_approval),
                            static_cast<int>(is_personal), caller_timeout_ms, operation_timeout_ms, step_attempts,
-                           declined_at, outage_at, bug_in_trip, bug_in_callee})
+                           declined_at, outage_at, bug_in_trip, bug_in_callee, static_cast<int>(has_bug_in_handler)})
     out += " " + std::to_string(field);
   return out;
 }
@@ -223,7 +228,7 @@ trip trip::parse(std::string_view text) {
   int begins = 0, ends = 0;
   std::istringstream{std::string{text}} >> out.id >> begins >> ends >> out.needs_approval >> out.is_personal >>
       out.caller_timeout_ms >> out.operation_timeout_ms >> out.step_attempts >> out.declined_at >> out.outage_at >>
-      out.bug_in_trip >> out.bug_in_callee;
+      out.bug_in_trip >> out.bug_in_callee >> out.has_bug_in_handler;
   out.begins = static_cast<start>(begins);
   out.ends = static_cast<on_failure>(ends);
   return out;

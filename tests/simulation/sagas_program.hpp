@@ -42,6 +42,7 @@ struct trip {
   // A broken release fails before this place in the trip, or at this place in the account or the step. At
   // end_of_trip, the latter is a bug in the agent.
   int bug_in_trip = nowhere, bug_in_callee = nowhere;
+  bool has_bug_in_handler = false; ///< it also fails as soon as it has caught a failure
 
   std::string to_text() const;
   static trip parse(std::string_view text);

@@ -35,8 +35,10 @@ std::unique_ptr<workload> workload::for_seed(world& in) {
   }
 }
 
-workload::workload(world& in, std::string name, std::uint32_t level_min)
-    : world_{in}, how_{in.seed(), 71}, name_{std::move(name)}, level_min_{level_min} {
+workload::workload(world& in, std::string name) : workload{in, std::move(name), {}} {}
+
+workload::workload(world& in, std::string name, const operator_habits& habits)
+    : world_{in}, how_{in.seed(), 71}, name_{std::move(name)}, habits_{habits} {
   world_.at(world_.now(), [this] { tick(); });
 }
 
@@ -52,7 +54,7 @@ void workload::tick() {
   if (std::exchange(is_below_newest_level_, level < level_newest) && level == level_newest)
     world_.count(happening::suspended_at_level_rise, txn.count(table::invocations::ref));
   finish_erasure(*leader, txn);
-  if (level >= level_min_)
+  if (level >= habits_.level_min)
     act(world_.store(*leader));
 }
 
@@ -85,18 +87,22 @@ void workload::act(const environment& store) {
     return;
   if (!is_deployed_ || what < 82) {
     // With retention, the journal of a dead letter is deleted after two seconds, as the operator has asked.
-    const bool is_broken = !world_.lets_go() && how_.percent(40);
+    const bool is_broken = !world_.lets_go() && how_.percent(habits_.broken_percent);
     deploy(std::string{how_.percent(50) ? "1" : "2"} + (is_broken ? " broken" : ""));
   } else if (what < 92) {
     cancel_invocation(txn);
   } else if (const auto releases = read_releases(txn, identity().id()); what < 97 && !releases.empty()) {
     operate(bot_ordered_entry(
         {identity().id(), bot_order_given::kind::release, value(releases[how_.below(releases.size())].index), {}}));
-  } else if (auto& last = users_[erasable_user];
-             last.is_known && !last.is_sending && !std::exchange(last.is_erased, true)) {
+  } else {
+    erase_user();
+  }
+}
+
+void workload::erase_user() {
+  if (auto& last = users_[erasable_user]; last.is_known && !last.is_sending && !std::exchange(last.is_erased, true))
     operate(retention_entry(
         {.what = retention_command::kind::person, .node = "n0", .who = cast::get().of_workload(users).id()}));
-  }
 }
 
 void workload::send(std::size_t user) {
@@ -123,11 +129,14 @@ void workload::send(std::size_t user) {
     messages.push_back(make_message(draft, state.tail).value());
   }
   world_.insist({batch_entry(make_batch(who.sign, messages).value().serialised), false, true},
-                workload_operator + 1 + user, [&state](std::size_t, const entry_result& said) {
+                workload_operator + 1 + user, [this, &state, user](std::size_t, const entry_result& said) {
                   for (const auto& each : said.outcomes)
                     if (!each.good())
                       throw finding("a message to a bot was refused: " + std::string{name(each.code)});
                   state.is_sending = false;
+                  if (chance how{world_.seed(), 74, world_.now()};
+                      user == erasable_user && how.percent(habits_.early_erasure_percent))
+                    world_.at(world_.now() + how.below(150) * ms, [this] { is_operating_ ? void() : erase_user(); });
                 });
 }
 

@@ -38,8 +38,13 @@ public:
 protected:
   static constexpr std::size_t users = 3, erasable_user = users - 1;
 
-  /// It starts when the cluster has reached `level_min`.
-  workload(world& in, std::string name, std::uint32_t level_min = storage::level_of_journals);
+  struct operator_habits {
+    std::uint32_t level_min = storage::level_of_journals; ///< at which the first release is deployed
+    std::uint64_t broken_percent = 40;                    ///< of the releases
+    std::uint64_t early_erasure_percent = 0;              ///< of the last user's batches are followed by the erasure
+  };
+  workload(world& in, std::string name);
+  workload(world& in, std::string name, const operator_habits& habits);
 
   virtual const bots::program& program(std::string_view version) const = 0;
   /// What this user sends next, in one batch.
@@ -76,6 +81,7 @@ private:
   void finish_erasure(std::size_t leader, const storage::read_txn& txn);
   void act(const storage::environment& store);
   void send(std::size_t user);
+  void erase_user();
   void tend_letters(const storage::environment& store);
   void cancel_invocation(const storage::read_txn& txn);
   void move_invocations(const storage::read_txn& txn);
@@ -88,7 +94,7 @@ private:
   };
 
   std::string name_;
-  std::uint32_t level_min_;
+  operator_habits habits_;
   bool is_deployed_ = false, is_operating_ = false, is_below_newest_level_ = false;
   std::array<user_state, users> users_;
   std::set<permalink> cancelled_;
