@@ -116,8 +116,9 @@ bool is_skipped_for_erasure(scheduler_context& context, const loaded_conversatio
 }
 
 bool is_abandoned_for_erasure(scheduler_context& context, const turn_inputs& inputs, const bot_turn& turn) {
-  return is_resumed_by_cancellation(inputs, turn) && inputs.invocation->pinned && does_nothing(turn) &&
-         context.reads.is_cancelled_by_erasure(turn.user);
+  const bool is_from_sender = turn.cause.mail.answers; // who is then responsible for the undo
+  return is_resumed_by_cancellation(inputs, turn) && !is_from_sender && inputs.invocation->pinned &&
+         does_nothing(turn) && context.reads.is_cancelled_by_erasure(turn.user);
 }
 
 } // namespace signet

@@ -106,13 +106,16 @@ BOOST_AUTO_TEST_CASE(calls_count_once_and_tables_are_a_map_whatever_crashes_and_
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_call_that_fails_is_answered_and_the_actor_goes_on) {
+BOOST_AUTO_TEST_CASE(a_call_that_fails_is_refused_by_a_drop_and_the_actor_goes_on) {
   for (const std::string how : {"fail bug", "die", "misdirect", "list 9999"}) {
     juggling it;
-    it.says(0, {"tell a fill 0 390", "tell a fill 390 390", "call a " + how, "call a add 1"});
-    BOOST_TEST(it.texts(0) == (lines{could_not, "1"}), how);
+    it.says(0, {"tell a fill 0 390", "tell a fill 390 390", "call a " + how});
+    it.says(1, {"call a add 1"});
+    BOOST_TEST((it.texts(0).empty() && it.texts(1) == lines{"1"}), how);
     BOOST_TEST(it.dead_letters().size() == 1U);
     it.order(todo::drop, 1);
+    it.advance(1);
+    BOOST_TEST(it.texts(0) == lines{could_not}, how);
     BOOST_TEST(it.world.env->read().count(storage::table::mail::ref) == 0U);
   }
 }
@@ -120,7 +123,8 @@ BOOST_AUTO_TEST_CASE(a_call_that_fails_is_answered_and_the_actor_goes_on) {
 BOOST_FIXTURE_TEST_CASE(two_that_call_each_other_at_once_are_a_ring, juggling) {
   says(0, {"tell a call b add 1", "tell b call a add 1"});
   BOOST_TEST(texts(0) == (lines{R"({"sentence":"This call would deadlock: box/b calls box/a calls box/b"})", "1"}));
-  BOOST_TEST((dead_letters().empty() && count_told("deadlock") == 1));
+  BOOST_TEST(count_told("deadlock") == 1U);
+  BOOST_TEST(dead_letters().size() == 1U); // a tell has started that handler, so no caller hears of its failure
 }
 
 // Stored data: a call that a program of 0.2.0 has suspended in the state.
