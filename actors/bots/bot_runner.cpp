@@ -7,6 +7,7 @@
 #include "actors/supervision/guard.hpp"
 #include "invocation_rules.hpp"
 #include "messages/admin/bot_runner.hpp"
+#include "messages/util/test_values.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/views/actors.hpp"
@@ -86,7 +87,9 @@ void bot_state::prepare() {
   }
   if (!cluster)
     throw std::runtime_error("bot " + name_ + " cannot run before the cluster is bootstrapped");  // a deployment stands behind a founding
-  core_ = std::make_unique<bot_core>(who_, *cluster, keys_->sign, *stored_, *services_.random, services_.rules);
+  auto rules = services_.rules;
+  rules.step_retry_ms = test_value("SIGNET_TEST_STEP_RETRY_MS", static_cast<std::uint32_t>(rules.step_retry_ms));
+  core_ = std::make_unique<bot_core>(who_, *cluster, keys_->sign, *stored_, *services_.random, rules);
   spdlog::info("bot_ready bot={} identity={}", name_, who_.hex());
   // FAN-OUT wakes at once, so nothing is missed between our first look and its first wake-up.
   self_->send(services_.fanout, follow_atom_v, who_, caf::actor_cast<caf::actor>(self_), wake_);

@@ -99,6 +99,17 @@ async def trip(c):
         return c.reply("undone")
     c.config("fee")
 """
+PAYS = """
+@bot.on("text")
+async def order(c):
+    try:
+        for name in "reserve", "pack":
+            await c.run(name, lambda key: None)
+        c.reply(await c.run("pay", lambda key: c.config("fee")))
+    except signet_bot.CallFailed:
+        c.reply("compensating")
+        await c.run("undo", lambda key: c.config("never"), retry_ms=3_600_000)
+"""
 
 
 class Invocations(Operating):
@@ -253,6 +264,33 @@ class Invocations(Operating):
         self.assertEqual(self.replies(1), ["undone"])
         self.assertIn("its waiting caller is refused", self.try_order("bot", "drop", "shop", start("bob")).stdout)
         self.assertEqual(self.replies(1, "bob"), ["refused"])
+
+    def test_a_handler_waits_for_the_letter_of_its_step_and_force_interrupts_its_compensation(self) -> None:
+        def start(who: str) -> int:
+            self.send(who, "shop", "order")
+            return int(wait_for("the dead letter", self.letters)[0]["letter"])
+
+        self.node.stop()
+        self.node.start(SIGNET_TEST_STEP_RETRY_MS="1")
+        self.serving(self.node)
+        self.deploy(PAYS)
+        letter, alice = start("alice"), f"user/{self.permalink_of('alice')}"
+        shown = self.try_order("invocation", "show", "shop", alice).stdout
+        self.assertIn(f"step pay, dead letter {letter}\n", shown)
+        self.assertIn("result of step pack\n", shown)
+        self.assertIn("cause: step pay\n  its handler waits", self.try_order("bot", "dead-letters", "shop").stdout)
+        self.assertIn("its handler still waits", self.try_order("bot", "cancel", "shop", "--letter", letter).stderr)
+        self.assertIn("the step fails", self.try_order("bot", "drop", "shop", letter).stdout)
+        self.assertEqual(self.replies(1), ["compensating"])
+        self.order("bot", "cancel", "shop", "--user", "alice", "--force")
+        (interrupted,) = wait_for("the letter of the compensation", self.letters)
+        self.assertEqual(interrupted["cause_text"], "cancellation")
+        self.assertNotIn("waits for a step", self.try_order("bot", "state", "shop", "--user", "alice").stdout)
+        self.order("bot", "drop", "shop", interrupted["letter"])
+        letter = start("bob")
+        self.order("bot", "config", "shop", "fee=paid")
+        self.order("bot", "retry", "shop", letter)
+        self.assertEqual(self.replies(1, "bob"), ["paid"])
 
     def test_a_removed_bot_takes_nothing_and_its_name_begins_empty(self):
         before = self.suspend()

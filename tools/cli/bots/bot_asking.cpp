@@ -103,7 +103,8 @@ void show_wait(const admin::bots::conversation_state& what, const std::string& a
   const auto signals = what.invocation ? what.invocation->signals : omitted_if_empty<std::string>{};
   for (const auto& type : signals)
     std::cout << "  waits for a signal of type " << harmless(type) << "\n";
-  const auto steps = std::ranges::count(what.timers, "signet:step", &admin::bots::timer::name);
+  // The timer of a step can outlast its invocation.
+  const auto steps = what.invocation ? std::ranges::count(what.timers, "signet:step", &admin::bots::timer::name) : 0;
   if (steps > 0)
     std::cout << "  waits for " << (steps == 1 ? "a step" : "steps") << "; `signet bot tail` shows failed attempts\n";
   const auto letters =
