@@ -203,7 +203,9 @@ class StepProcessRules:
 
     def test_a_step_that_blocks_the_event_loop_does_not_block_others_for_long(self):
         blocks = step("a", ["block_loop"], timeout_ms=200, attempts=1)
-        self.says(["tell", self.a, [blocks, step("b", ["until_stopped", self.a], attempts=1), SEND]])
+        self.says(
+            ["tell", self.a, [blocks]], ["tell", self.a, [step("b", ["until_stopped", self.a], attempts=1), SEND]]
+        )
         self.log_with(self.a + " runs")
         self.says(["cancel_work", self.a])
         self.gets(CANCELLED)
