@@ -29,9 +29,11 @@ void erase_terms(write_txn& txn, const permalink& bot, std::uint64_t number) {
     erase<table::letter_counts>(txn, sender);
 }
 
+/// A cancellation that has failed may have begun to compensate, so every later retry repeats it.
 void replace_terms(write_txn& txn, const permalink& bot, std::uint64_t number, const letter_terms& terms) {
+  const bool is_cancelled = find_letter_terms(txn, bot, number).value_or(letter_terms_row{}).mode == retry_mode::cancel;
   erase_terms(txn, bot, number);
-  put<table::terms_of_letters>(txn, {bot, number}, {terms});
+  put<table::terms_of_letters>(txn, {bot, number}, {terms, is_cancelled ? retry_mode::cancel : retry_mode::plain});
   put<table::letter_counts>(txn, {bot, terms.sender}, {count_letters(txn, {bot, terms.sender}) + 1});
 }
 
@@ -214,7 +216,7 @@ ec retry_letter(write_txn& txn, const bot_order_given& order, bot_row& row, char
     return ec::ok;
   }
   // The runner may have begun the retry that was ordered before, and its turn must match the mode.
-  if (terms && !get<table::letter_retries>(txn, {order.bot, order.number})) {
+  if (terms && terms->mode != retry_mode::cancel && !get<table::letter_retries>(txn, {order.bot, order.number})) {
     terms->mode = static_cast<retry_mode>(order.step);
     put<table::terms_of_letters>(txn, {order.bot, order.number}, *terms);
   }

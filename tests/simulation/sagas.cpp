@@ -138,6 +138,8 @@ void sagas::tend_letter(const environment& store, const dead_letter_found& lette
   const bool has_moved_on = !orders && orders.error().code == ec::not_authorized;
   if (has_moved_on)
     orders = plan_retry(check, letter, {.cancels = true});
+  if (orders && has_moved_on)
+    trips_.at(id.value()).is_cancelled_at_letter = true;
   if (orders)
     return decide(has_moved_on                    ? happening::letter_cancelled
                   : kind == letter_kind::step     ? happening::step_retried
@@ -239,6 +241,8 @@ void sagas::check_ending(const ordered_trip& ordered, const std::string& refusal
 void sagas::check_caller(const ordered_trip& ordered) const {
   const auto& it = ordered.it;
   const auto has = [&](const std::string& note) { return ordered.notes.contains(note); };
+  require_of_trip(it, !ordered.is_cancelled_at_letter || has("cancelled"),
+                  "has continued although the operator has cancelled its dead letter");
   if (it.begins != trip::start::called)
     return;
   require_of_trip(it, !has("agent answered") || has("booked"), "is not booked, but its caller has had an answer");

@@ -34,6 +34,7 @@ private:
     bool is_reported = false;      ///< a dead letter has said that it has failed
     bool is_reported_late = false; ///< one has said that its answer was late
     bool is_reported_deleted = false;
+    bool is_cancelled_at_letter = false;
     std::map<int, std::string> keys{}; ///< of the steps that the service has executed, by place
     std::set<std::string> notes{};
   };
