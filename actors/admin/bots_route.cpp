@@ -298,7 +298,8 @@ private:
       return fail_explained(ec::version_conflict, refusal + ": " + why.context).value();
     const auto advice = why.context.ends_with(unproven_step_order) ? advice_for_shared_names : api::advice_for_mismatch;
     return fail_explained(ec::version_conflict, refusal + " on release " + to_string(target) + ": " + why.context +
-                                                    "; " + std::string{advice})
+                                                    "; " + std::string{advice} +
+                                                    ". If the handler has already compensated, drop the letter")
         .value();
   }
 

@@ -182,7 +182,9 @@ result<std::vector<bot_order_given>> plan_retry(const release_check& with, const
 
 bot_order_given plan_drop(const storage::read_txn& txn, const permalink& bot, std::uint64_t letter) {
   const auto call = terms_or_default(txn, bot, letter).call;
-  return {bot, order_kind::drop, letter, call.bot, call.number}; // a replay of the caller needs the number
+  const auto signal = storage::find_open_signal(txn, bot, letter);
+  const auto to_wake = signal && signal->bot != bot ? signal->bot : call.bot;
+  return {bot, order_kind::drop, letter, to_wake, call.number}; // a replay of the caller needs the number
 }
 
 } // namespace signet

@@ -213,7 +213,7 @@ private:
           if (item == turn.cause.mail.item)
             came = {user_, sent->bot, from.user, part.head, part.content};
       });
-    if (const auto* drop = std::get_if<bot_order_given>(&record.entry.what); drop && failed_callees_.contains(drop->step))
+    if (const auto* drop = std::get_if<bot_order_given>(&record.entry.what); drop && turn.cause.mail.item == 0 && failed_callees_.contains(drop->step))
       came = {user_, drop->bot, failed_callees_.at(drop->step), {mail_head::kind::refusal, drop->step}, to_bytes(as_bytes(dropped_call_mail))};
     const auto content = decode_mail(came.content);
     out.request.cause = arrived_mail(txn, {bot_, turn.cause.mail}, came, content);

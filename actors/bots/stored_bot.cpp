@@ -179,6 +179,8 @@ storage::dead_letter_row stored_bot::letter(std::uint64_t number) {
   return storage::find_dead_letter(store_.read(), who_, number).value_or(storage::dead_letter_row{});
 }
 
+std::vector<std::uint64_t> stored_bot::letters_of(const permalink& user) { return storage::find_letters_of(store_.read(), {who_, user}); }
+
 std::optional<storage::letter_terms_row> stored_bot::terms_of(std::uint64_t letter) {
   return storage::find_letter_terms(store_.read(), who_, letter);
 }

@@ -31,6 +31,7 @@ public:
   bool waits_for_seals() override;
   std::vector<retry> retries(std::uint64_t first, std::size_t max) override;
   storage::dead_letter_row letter(std::uint64_t number) override;
+  std::vector<std::uint64_t> letters_of(const permalink& user) override;
   std::optional<storage::letter_terms_row> terms_of(std::uint64_t letter) override;
   bool has_too_many_letters(const permalink& sender) override;
   bool is_awaited(const open_call& call) override;

@@ -87,7 +87,7 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
   if (const auto own = program.messages.find(mail.type); own != program.messages.end())
     call(own->second, c);
   else if (is_call)
-    c.refuse("This actor takes no call of the type " + mail.type + " now.");
+    c.refuse("This actor has no handler for the type " + mail.type + ", and nothing waits for it.");
   else if (!mail.type.empty())
     throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
 }

@@ -39,6 +39,14 @@ invocation_row suspend(invocation_row row, const bot_turn& turn) {
   return row;
 }
 
+/// The journal gets no entry of the release that continues it.
+invocation_row reopen(invocation_row row, const bot_turn& turn) {
+  row.moved = row.moved || row.release != turn.release;
+  row.release = turn.release;
+  row.retried = row.retried || !turn.marks.keeps_caller;
+  return row;
+}
+
 /// Returns what the dead letter keeps, if the turn is set aside.
 invocation_row follow_final_turn(std::optional<invocation_row>& suspended, const bot_turn& turn,
                                  const std::optional<invocation_row>& retried) {
@@ -59,6 +67,8 @@ invocation_row follow_final_turn(std::optional<invocation_row>& suspended, const
                         : answered          ? *answered
                                             : suspended.value_or(fresh),
                         turn);
+  else if (returns_to_wait(turn) && has_own_journal)
+    suspended = reopen(*retried, turn);
   else if (turn.marks.journal == journal_change::ends && !has_own_journal)
     suspended.reset();
   else if (makes_call(turn) && changes_timer(turn, timers::program_deadline{}, true))
@@ -118,6 +128,11 @@ timer_name deadline_timer_of(const invocation_row& waiting) {
 
 bool makes_call(const bot_turn& turn) {
   return std::ranges::any_of(turn.mail, [](const bot_mail& mail) { return value(mail.head.deadline) != 0; });
+}
+
+bool returns_to_wait(const bot_turn& turn) {
+  return turn.cause.letter != 0 && turn.marks.journal == journal_change::unchanged &&
+         changes_timer(turn, timers::wait_deadline{}, true);
 }
 
 open_work read_open_work(const read_txn& txn, const permalink& bot, const permalink& user) {

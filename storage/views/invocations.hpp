@@ -33,6 +33,8 @@ ec request_abort(write_txn& txn, const permalink& bot, const permalink& user, st
 
 /// Also true of a call that would deadlock, which is in the log as a refusal that keeps its deadline.
 bool makes_call(const bot_turn& turn);
+/// From feature level 5 on: the retry of a dead letter refuses its signal, and the handler waits as it did before.
+bool returns_to_wait(const bot_turn& turn);
 /// The timer that ends its wait at the latest, if that wait blocks the actor.
 timer_name deadline_timer_of(const invocation_row& waiting);
 /// The effect of a turn on the unfinished work, for apply and for the runner, which is ahead of it. `retried`: of the

@@ -53,6 +53,9 @@ void erase_letter_rows(write_txn& txn, const permalink& bot, bot_row& row, std::
   if (const auto letter = get<table::dead_letters>(txn, {bot, number})) {
     erase_invocation(txn, {bot, letter->user, number});
     write_invocation_status(txn, {bot, letter->user, number}, {});
+    if (const actor_row_key key{bot, letter->user, cancellation_key_of_letter(number)};
+        get<table::actor_rows>(txn, key))
+      erase_actor_row(txn, key);
   }
   erase<table::letter_retries>(txn, {bot, number});
   if (erase<table::dead_letters>(txn, {bot, number}))
@@ -71,14 +74,13 @@ void release_step(write_txn& txn, const permalink& bot, const dead_letter_row& l
   put_timer(txn, bot, letter.user, chosen);
 }
 
-void refuse_waiting_caller(write_txn& txn, log_index index, const permalink& bot, const dead_letter_row& letter,
+void refuse_waiting_caller(write_txn& txn, const mail_place& place, const permalink& bot, const dead_letter_row& letter,
                            const open_call& call) {
   if (is_removed_bot(txn, call.bot) || is_erased(txn, call.actor))
     return;
   const mail_head head{mail_head::kind::refusal, call.number};
-  put<table::mail>(txn, {call.bot, {.index = index, .answers = true}},
-                   {call.actor, bot, letter.user, head, to_bytes(as_bytes(dropped_call_mail))});
-  put<table::mailboxes>(txn, {call.bot, call.actor, true, index, 0}, {});
+  put<table::mail>(txn, {call.bot, place}, {call.actor, bot, letter.user, head, to_bytes(as_bytes(dropped_call_mail))});
+  put<table::mailboxes>(txn, {call.bot, call.actor, true, place.index, place.item}, {});
 }
 
 /// The conversation goes on, and a retry of this letter that is failing or has acted never ends.
@@ -156,6 +158,20 @@ void write_anonymous_report(write_txn& txn, log_index index, wall_ms now, const 
   put<table::bots>(txn, {bot}, row);
 }
 
+std::string cancellation_key_of_letter(std::uint64_t number) { return "!k" + std::to_string(number); }
+
+std::optional<open_call> find_open_signal(const read_txn& txn, const permalink& bot, std::uint64_t number) {
+  const auto terms = find_letter_terms(txn, bot, number);
+  if (!terms || terms->terms.what != letter_kind::turn)
+    return std::nullopt;
+  const auto letter = get<table::dead_letters>(txn, {bot, number}).value();
+  const auto mail = get<table::mail>(txn, {bot, letter.cause.mail});
+  const bool has_waited = find_invocation_of_letter(txn, bot, letter.user, number).value_or(invocation_row{}).steps > 0;
+  if (!has_waited || !mail || mail->head.what != mail_head::kind::call)
+    return std::nullopt;
+  return open_call{mail->from_bot, mail->from, mail->head.call};
+}
+
 std::vector<std::uint64_t> find_letters_of(const read_txn& txn, const bot_user_key& conversation) {
   std::vector<std::uint64_t> out;
   const auto& bot = conversation.bot;
@@ -230,6 +246,7 @@ ec drop_letter(write_txn& txn, log_index index, const bot_order_given& order, bo
   if (!letter)
     return ec::not_found;
   const auto terms = find_letter_terms(txn, order.bot, order.number).value_or(letter_terms_row{}).terms;
+  const auto signal = find_open_signal(txn, order.bot, order.number);
   wake_letter(txn, order.bot, charter, order.number);
   if (terms.what == letter_kind::step)
     release_step(txn, order.bot, *letter, false);
@@ -237,7 +254,9 @@ ec drop_letter(write_txn& txn, log_index index, const bot_order_given& order, bo
     erase_cause(txn, order.bot, *letter);
   erase_letter_rows(txn, order.bot, row, order.number);
   if (terms.owes_answer())
-    refuse_waiting_caller(txn, index, order.bot, *letter, terms.call);
+    refuse_waiting_caller(txn, {index, 0, true}, order.bot, *letter, terms.call);
+  if (signal)
+    refuse_waiting_caller(txn, {index, 1, true}, order.bot, *letter, *signal);
   leave_letter(txn, {order.bot, letter->user}, order.number);
   return ec::ok;
 }

@@ -13,6 +13,11 @@ bool has_too_many_letters(const read_txn& txn, const permalink& bot, const perma
 /// Stored data: a letter from below feature level 5 has none.
 std::optional<letter_terms_row> find_letter_terms(const read_txn& txn, const permalink& bot, std::uint64_t number);
 
+/// The call that the failed turn has taken as a signal. It waits for the letter like the call in its terms.
+std::optional<open_call> find_open_signal(const read_txn& txn, const permalink& bot, std::uint64_t number);
+/// The row of its actor that says that a cancellation has reached the letter. It is deleted with the letter.
+std::string cancellation_key_of_letter(std::uint64_t number);
+
 /// Creates or renews the letter of a turn, and returns its number. `attempts`: those that have failed before this one.
 /// `payload`: of the timer that is the cause.
 std::uint64_t write_letter(write_txn& txn, log_index index, wall_ms now, const permalink& bot, bot_row& row,

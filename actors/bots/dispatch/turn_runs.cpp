@@ -130,6 +130,8 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
     return start_attempt(host, std::move(what), where);
   turn.outside.clear();
   note_cancellation(context_, queue_, what.inputs->content.what, turn);
+  if (start.what == is_skipped)
+    keep_cancellation_for_letters(context_, what.inputs->content.what, turn);
   if (is_settled || start.what == is_skipped) {
     turn.seed = seed_without_handler;
     return queue_.end_turn(std::move(turn), {});

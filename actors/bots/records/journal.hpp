@@ -7,6 +7,7 @@
 //   PREFIX STEP m PART     the step, in parts that fit a row. A signal from another person has parts of its own
 //   PREFIX STEP r NUMBER   a row that the step has read. It is erased with the person whom that row is about
 //   PREFIX STEP w          the delay of its wait, from feature level 4 on
+//   PREFIX v               see interrupted_wait.hpp
 //   PREFIX x STEP          how many answers to its question have acted outside without being accepted, from level 5 on
 //
 // A path names a turn by what has led to it: the link of a message, then each call, tell, timer and answer. It holds no

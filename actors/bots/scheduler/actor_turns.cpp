@@ -1,6 +1,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 
 #include "actor_rules.hpp"
+#include "actors/bots/records/interrupted_wait.hpp"
 #include "actors/bots/scheduler/callers.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
@@ -17,6 +18,7 @@
 #include "signet/turn_json.hpp"
 #include "storage/retention/erasure.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/letters.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 
@@ -136,7 +138,8 @@ public:
         bounce(mail, clean(*cycle, bot_error_bytes_max), out, content);
       out.content = encode_mail(content);
     }
-    if (inputs_.receipt && !answers(*inputs_.receipt))
+    const bool waits_for_retry = of_.is_given_up() && has_outcomes();
+    if (inputs_.receipt && !answers(*inputs_.receipt) && !waits_for_retry)
       answer_for_program(context_, *inputs_.receipt, false, turn_);
     return std::nullopt;
   }
@@ -187,6 +190,8 @@ public:
       turn_.timers.push_back({timers::question_timeout{}, {}, {}});
     if (update == suspend)
       return add_step();
+    if (refuses_signal && turn_.marks.resumes && turn_.cause.letter != 0)
+      return return_to_wait();
     if (turn_.continues_step())
       add_outcome_for_replay();
     if (delay_ms_ > 0 && storage::makes_call(turn_)) // only for a replay; apply deletes it at once
@@ -379,9 +384,28 @@ private:
       add_timers_of_wait();
     turn_.marks.journal = journal_change::suspends;
     turn_.marks.shields = update.shielded && has_outcomes() && !SIGNET_BUG("UNDO_CANCELLED");
-    if (turn_.marks.resumes && inputs_.invocation->has_deferred_cancellation && !turn_.marks.shields)
-      turn_.timers.push_back(cancellation_timer(invocation_id()));
+    deliver_kept_cancellation();
     return std::nullopt;
+  }
+
+  std::optional<std::string> return_to_wait() {
+    auto wait = find_interrupted_wait(invocation_id(), queue_.rows_of(turn_.user));
+    if (!wait)
+      return "it refuses a signal that it failed on before the upgrade, so it cannot wait again; end the handler "
+             "instead";
+    turn_.timers.push_back(std::move(*wait));
+    deliver_kept_cancellation();
+    return std::nullopt;
+  }
+
+  /// One that has arrived during a shielded wait, or while the invocation was a dead letter.
+  void deliver_kept_cancellation() {
+    const bool was_deferred = turn_.marks.resumes && inputs_.invocation->has_deferred_cancellation;
+    const bool has_reached_letter =
+        turn_.cause.letter != 0 && turn_.marks.manner != retry_manner::cancels &&
+        find_row(storage::cancellation_key_of_letter(turn_.cause.letter), queue_.rows_of(turn_.user));
+    if ((was_deferred && !turn_.marks.shields) || has_reached_letter)
+      turn_.timers.push_back(cancellation_timer(invocation_id()));
   }
 
   /// Nobody waits for an answer to a tell, so its origin need not outlast an erasure.
@@ -551,7 +575,7 @@ std::optional<result_refusal> take_result(scheduler_context& context, conversati
       return result_refusal{*excess, true};
     count_spent_answer(context, *queue.find(turn.user), of.checkpoints, turn);
     if (turn.span && !turn.marks.keeps_wait)
-      turn.span->wait = wait_after(result);
+      turn.span->wait = storage::returns_to_wait(turn) ? invocation_state::waiting : wait_after(result);
   }
   if (auto excess = turn.has_more() ? validate_turn_size(turn, result.messages) : std::nullopt)
     return result_refusal{*excess, true};

@@ -95,6 +95,7 @@ public:
   /// Dead letters from `first` on that the operator wants tried again, at most `max`, in order.
   virtual std::vector<retry> retries(std::uint64_t first, std::size_t max) = 0;
   virtual storage::dead_letter_row letter(std::uint64_t number) = 0;
+  virtual std::vector<std::uint64_t> letters_of(const permalink& user) = 0;
   virtual std::optional<storage::letter_terms_row> terms_of(std::uint64_t letter) = 0;
   virtual bool has_too_many_letters(const permalink& sender) = 0;
   /// Whether an answer to this call of any bot would still reach its caller.

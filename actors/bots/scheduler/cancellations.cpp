@@ -2,6 +2,8 @@
 
 #include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
+#include "storage/views/letters.hpp"
+#include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
@@ -33,6 +35,37 @@ void send_marker(const scheduler_context& context, conversation_queue& queue, co
 bool cancels(const bots::actor_mail& cancel, const mail_place& place, const invocation_origin& origin) {
   return !origin.was_cancelled && origin.place < place && origin.mail.bot == cancel.bot &&
          origin.mail.actor == cancel.actor && (cancel.call == 0 || cancel.call == origin.mail.call);
+}
+
+std::optional<invocation_origin> find_origin_of_letter(scheduler_context& context, const permalink& user,
+                                                       std::uint64_t letter) {
+  const row_scan rows = [&](const std::string& from, const auto& visit) { context.reads.rows(user, from, visit); };
+  if (const auto invocation = context.reads.invocation_of(user, letter); invocation && invocation->steps > 0) {
+    auto origin = find_stored_origin(invocation->id, rows);
+    return origin ? origin
+                  : load_journal({context.standing.id, user, {}}, {.id = invocation->id, .steps = 1}, rows).origin;
+  }
+  auto cause = context.reads.letter(letter).cause;
+  if (cause.what != bot_cause::kind::mail || cause.mail.answers)
+    return std::nullopt;
+  cause.letter = letter;
+  return invocation_origin{std::get<bots::actor_mail>(context.reads.content_of(user, cause, false).what), cause.mail};
+}
+
+void keep_cancellation_for_letters(scheduler_context& context, const bots::turn_cause& cause, bot_turn& turn) {
+  const auto* cancel = std::get_if<bots::actor_mail>(&cause);
+  if (cancel == nullptr || !cancel->cancels || turn.cause.letter != 0 ||
+      context.reads.level() < storage::level_of_outcomes)
+    return;
+  const auto is_cancelled = [&](std::uint64_t letter) {
+    if (turn.cause.timer.is<timers::cancellation>())
+      return context.reads.invocation_of(turn.user, letter).value_or(storage::invocation_row{}).id == cancel->call;
+    const auto origin = find_origin_of_letter(context, turn.user, letter);
+    return origin && cancels(*cancel, turn.cause.mail, *origin);
+  };
+  for (const auto letter : context.reads.letters_of(turn.user))
+    if (turn.rows.size() < removals_max && is_cancelled(letter))
+      turn.rows.push_back({storage::cancellation_key_of_letter(letter), {}, {false, bytes(1)}});
 }
 
 bot_timer cancellation_timer(std::uint64_t invocation) {

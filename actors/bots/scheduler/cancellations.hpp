@@ -25,6 +25,11 @@ void note_cancellation(scheduler_context& context, conversation_queue& queue, co
 void finish_cancellation(scheduler_context& context, conversation_queue& queue, const bots::actor_mail& marker,
                          bot_turn& turn);
 
+/// The tell or call that has started the invocation of a dead letter.
+std::optional<invocation_origin> find_origin_of_letter(scheduler_context& context, const permalink& user,
+                                                       std::uint64_t letter);
+/// For a cause that no handler is to see. If it cancels dead letters, their retries deliver it at their next wait.
+void keep_cancellation_for_letters(scheduler_context& context, const bots::turn_cause& cause, bot_turn& turn);
 /// The timer with which a turn delivers a cancellation that was deferred.
 bot_timer cancellation_timer(std::uint64_t invocation);
 /// Whether the cause of this turn is a cancellation that must wait, because the handler may be compensating.

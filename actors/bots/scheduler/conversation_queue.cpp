@@ -404,7 +404,7 @@ void conversation_queue::written(std::size_t count) {
     assert(where.unwritten > 0);
     where.cursors.may_have_presence = true;
     if (--where.unwritten == 0) {
-      where.has_unwritten_signal = false;
+      where.has_unwritten_signal = where.has_unwritten_letter = false;
       if (auto waiting = awaiting_commit_.extract(turn.user))
         unfinished(where.is_isolated()).push_back(std::move(waiting.mapped()));
     }

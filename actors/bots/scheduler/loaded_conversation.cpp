@@ -27,6 +27,9 @@ bool loaded_conversation::may_run(const scheduler_context& context) const {
     return false;
   if (has_unwritten_signal && !is_bound() && !resumption && tasks.front().timer.is<timers::wait_deadline>())
     return false;
+  if (has_unwritten_letter && !is_bound() && !resumption &&
+      (tasks.front().mail.answers || tasks.front().timer.is<timers::cancellation>()))
+    return false;
   if (takes_answers())
     return !party.awaited || is_bound() || resumption || ends_call(tasks.front());
   return ahead.status == storage::conversation_status::stopped && !tasks.empty() && tasks.front().letter != 0;
@@ -44,6 +47,7 @@ void loaded_conversation::follow_turn(const scheduler_context& context, const bo
   if (!turn.is_final())
     return;
   remove_tasks_of(turn);
+  has_unwritten_letter = has_unwritten_letter || turn.what == bot_turn::outcome::set_aside;
   const auto is_used_callback = [](const bot_timer& each) {
     return value(each.due) == 0 && each.name.is<timers::callback_expiry>();
   };

@@ -67,6 +67,7 @@ struct loaded_conversation {
   isolation_level isolation = isolation_level::shared;
   bool is_erased = false;             ///< it was reloaded after its user was erased
   bool may_have_cancellations = true; ///< false: none of its rows records one
+  bool has_unwritten_letter = false;  ///< a cancellation must find that letter in the store
   bool has_unwritten_signal = false;  ///< a callback has been accepted, and must win over the deadline
 
   /// Whether ahead.cause comes before everything else, because its turn has failed or acted.

@@ -1,5 +1,6 @@
 #include "actors/bots/scheduler/outcomes.hpp"
 
+#include "actors/bots/records/interrupted_wait.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/callers.hpp"
@@ -23,6 +24,7 @@ constexpr std::string_view replaced_dialogue_error = "a new question has replace
                                                      "or effects, so the rest of that handler did not run";
 constexpr std::string_view abandoned_for_erasure_error =
     "the erasure of a person has cancelled this handler, and it did not compensate";
+constexpr std::string_view incomplete_compensation = "a compensation may be incomplete";
 constexpr std::string_view advice_for_report = "; check what it has done, then drop this letter";
 
 bool has_outcomes(scheduler_context& context) { return context.reads.level() >= storage::level_of_outcomes; }
@@ -38,9 +40,21 @@ invocation_end end_of(const bots::turn_result& result) {
   return invocation_end::failed;
 }
 
-bool was_cancelled(const turn_inputs& inputs) {
+bool is_cancellation(const turn_inputs& inputs) {
   const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
-  return (came != nullptr && came->cancels) || (inputs.journal.origin && inputs.journal.origin->was_cancelled);
+  return came != nullptr && came->cancels;
+}
+
+bool was_cancelled(const turn_inputs& inputs) {
+  return is_cancellation(inputs) || (inputs.journal.origin && inputs.journal.origin->was_cancelled);
+}
+
+/// The sender may hear of the failure, but not that earlier work is still to be undone.
+bool fails_to_compensate(const turn_inputs& inputs, const bots::invocation_ending& ending, const bot_turn& turn) {
+  if (!turn.marks.resumes || !inputs.invocation->is_shielded || ending.uncaught.empty())
+    return false;
+  const auto* came = std::get_if<bots::actor_mail>(&inputs.content.what);
+  return ending.is_repeatable || (came != nullptr && came->kind == bots::mail_kind::refusal);
 }
 
 /// A program cannot see that its caller has moved on, or that a client has not asked for the response.
@@ -68,6 +82,9 @@ void add_call(scheduler_context& context, const turn_inputs& inputs, bot_turn& t
   const bool was_answered = turn.cause.letter != 0 && (!earlier || earlier->terms.is_call_answered);
   terms.is_call_answered =
       was_answered || std::ranges::any_of(turn.mail, [&](const auto& mail) { return answers_call(mail, terms.call); });
+  // A client that does not read the answer cannot have acted on it.
+  if (terms.is_call_answered && is_call_of_client(caller->call) && !is_attended_call(caller->call))
+    terms = {terms.what, terms.sender};
 }
 
 /// Only an actor that causes its own work can be slowed down by stopping it. A person is refused when sending.
@@ -150,19 +167,23 @@ void settle_ending(scheduler_context& context, const loaded_conversation& where,
     turn.error = std::string{abandoned_for_erasure_error}.append(advice_for_report);
     return report_letter(context, where, turn);
   }
-  if (!result.ending || is_heard(context, inputs, *result.ending) || SIGNET_BUG("FAILURE_UNLISTED"))
+  if (!result.ending || SIGNET_BUG("FAILURE_UNLISTED"))
     return;
   const auto& ending = *result.ending;
+  const bool is_incomplete = fails_to_compensate(inputs, ending, turn);
+  if (!is_incomplete && is_heard(context, inputs, ending))
+    return;
   turn.marks.ended = invocation_end::failed;
-  // A dialogue that is set aside would keep waiting for its person.
-  const bool can_retry =
-      ending.is_repeatable && turn.marks.resumes && inputs.invocation->calls && changes_only_the_node(turn);
+  // A dialogue that is set aside would keep waiting for its person, and a retry would only repeat a cancellation.
+  const bool can_retry = ending.is_repeatable && turn.marks.resumes && inputs.invocation->calls &&
+                         changes_only_the_node(turn) && !is_cancellation(inputs);
   add_letter(context, can_retry ? letter_kind::uncaught : letter_kind::report, person_behind(where, inputs, turn),
              turn);
-  const auto advice = can_retry ? std::string_view{} : advice_for_report;
+  std::string advice{is_incomplete && !ending.uncaught.ends_with(incomplete_compensation) ? "; " : ""};
+  advice.append(advice.empty() ? "" : incomplete_compensation).append(can_retry ? "" : advice_for_report);
   turn.error =
-      clean(ending.uncaught.empty() ? unheard_refusal_error : ending.uncaught, bot_error_bytes_max - advice.size())
-          .append(advice);
+      clean(ending.uncaught.empty() ? unheard_refusal_error : ending.uncaught, bot_error_bytes_max - advice.size()) +
+      advice;
   turn.trace = clean(result.trace, bot_trace_bytes_max);
   turn.pause = must_stop(context, where, inputs, turn);
   if (can_retry) {
@@ -191,6 +212,8 @@ void settle_failure(scheduler_context& context, const loaded_conversation& where
   };
   if (caller && !is_answered() && is_failure_an_answer(*caller, rule, turn))
     refuse_caller(context, *caller, failed_call_sentence, turn, true);
+  if (turn.marks.resumes && is_tell_or_call(turn.cause) && turn.cause.letter == 0)
+    turn.rows.push_back(interrupted_wait_row(inputs.invocation->id, where.party.awaited.value()));
   add_letter(context, letter_kind::turn, person_behind(where, inputs, turn), turn);
   add_call(context, inputs, turn);
   turn.pause = turn.pause || must_stop(context, where, inputs, turn);

@@ -1,6 +1,7 @@
 #include "actors/bots/scheduler/request_calls.hpp"
 
 #include "actors/bots/records/mail_content.hpp"
+#include "actors/bots/scheduler/cancellations.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
 
 namespace signet {
@@ -47,6 +48,20 @@ std::optional<std::uint64_t> find_suspended_call(scheduler_context& context, con
   return origin && is_call_from(origin->mail, client) ? std::optional{origin->mail.call} : std::nullopt;
 }
 
+std::optional<std::uint64_t> find_dead_call(scheduler_context& context, const permalink& client, const permalink& actor,
+                                            const link& request) {
+  for (const auto letter : context.reads.letters_of(actor)) {
+    auto cause = context.reads.letter(letter).cause;
+    cause.letter = letter;
+    const bool is_of_mail_or_timer = cause.what == bot_cause::kind::mail || cause.what == bot_cause::kind::timer;
+    if (!is_of_mail_or_timer || context.reads.content_of(actor, cause, false).letter.trace.origin != request)
+      continue;
+    if (const auto origin = find_origin_of_letter(context, actor, letter); origin && is_call_from(origin->mail, client))
+      return origin->mail.call;
+  }
+  return std::nullopt;
+}
+
 } // namespace
 
 std::optional<std::uint64_t> find_call_of_request(scheduler_context& context, const conversation_queue& queue,
@@ -57,7 +72,9 @@ std::optional<std::uint64_t> find_call_of_request(scheduler_context& context, co
     return call;
   if (const auto call = find_queued_call(context.reads, client, actor, request))
     return call;
-  return find_suspended_call(context, client, actor, request);
+  if (const auto call = find_suspended_call(context, client, actor, request))
+    return call;
+  return find_dead_call(context, client, actor, request);
 }
 
 } // namespace signet

@@ -35,16 +35,24 @@ journal find_journal(scheduler_context& context, const conversation_queue& queue
 }
 
 /// Gives a signal or the outcome of a step the form of an answer.
-void present_as_answer(const conversation_queue& queue, const bot_turn& turn, turn_inputs& inputs) {
+void present_as_answer(const conversation_queue& queue, const bot_turn& turn, bool owes_receipt, turn_inputs& inputs) {
   auto* mail = std::get_if<bots::actor_mail>(&inputs.content.what);
   if (turn.cause.timer.is<timers::step_outcome>()) {
     *mail = find_step_outcome(turn.cause.timer, queue.rows_of(turn.user)); // it may not be in the store yet
     mail->call = inputs.journal.last_number;
   } else if (is_tell_or_call(turn.cause) && value(mail->due) == 0) {
-    if (mail->kind == bots::mail_kind::call && turn.cause.letter == 0)
+    if (mail->kind == bots::mail_kind::call && owes_receipt)
       inputs.receipt = bots::receipt_of_signal(*mail);
     *mail = bots::as_signal(std::move(*mail), inputs.journal.last_number);
   }
+}
+
+/// For a dead letter that an operator cancels. A call that it has taken as a signal is refused.
+void present_as_cancellation(turn_inputs& inputs) {
+  if (const auto* signal = std::get_if<bots::actor_mail>(&inputs.content.what);
+      signal != nullptr && signal->kind == bots::mail_kind::call)
+    inputs.receipt = bots::refusal_of(*signal, bots::cancelled_sentence);
+  inputs.content.what.emplace<bots::actor_mail>(bots::cancellation()).call = inputs.retried.value().id;
 }
 
 /// Whether the cause is a cancellation that applies to the invocation in `inputs`.
@@ -123,14 +131,16 @@ bots::turn_start load_inputs(scheduler_context& context, const conversation_queu
                                   : context.standing.program.wants_signatures;
   turn_inputs inputs{context.reads.content_of(turn.user, cause, with_signature),
                      context.reads.invocation_of(turn.user, cause.letter)};
+  // Stored data: below feature level 5, a signal has had its receipt when it became a dead letter.
+  const bool owes_receipt = cause.letter == 0 || context.reads.terms_of(cause.letter);
   if (turn.marks.manner == retry_manner::cancels)
-    inputs.content.what.emplace<bots::actor_mail>(bots::cancellation()).call = inputs.retried.value().id;
+    present_as_cancellation(inputs);
   const bool is_erased = inputs.content.is_user_erased;
   inputs.invocation = is_erased ? std::nullopt : find_resumable(where.party, cause, inputs.retried);
   if (inputs.invocation) {
     inputs.journal = find_journal(context, queue, turn, *inputs.invocation);
     if (turn.marks.manner != retry_manner::cancels)
-      present_as_answer(queue, turn, inputs);
+      present_as_answer(queue, turn, owes_receipt, inputs);
   }
   inputs.sent_at = cause.timer.is<timers::delayed_tell>()
                        ? find_parked_tell(cause.timer, queue.rows_of(turn.user)).place

@@ -105,5 +105,7 @@ class Handlers:
         if route := self.events.get(mail["type"]):
             return route
         if mail["kind"] == "call":
-            return _raising(Refused(f"This actor takes no call of the type {mail['type']} now."))
+            return _raising(
+                Refused(f"This actor has no handler for the type {mail['type']}, and nothing waits for it.")
+            )
         return _raising(Error(f"this kind has no handler for {mail['type']}")) if mail["type"] else SKIP

@@ -171,7 +171,10 @@ export class Kind<State = unknown> {
     if (!type) return kind === 'call' ? refuseWith('The call was erased.') : skip
     if (kind === 'call' && deadline_ms <= now) return refuseWith(LATE_SENTENCE)
     if (kind === 'call')
-      return this.#routes.get(type) ?? refuseWith(`This actor takes no call of the type ${type} now.`)
+      return (
+        this.#routes.get(type) ??
+        refuseWith(`This actor has no handler for the type ${type}, and nothing waits for it.`)
+      )
     return this.#routes.get(type) ?? failWith(`this kind has no handler for ${type}`)
   }
 }

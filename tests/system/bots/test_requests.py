@@ -322,7 +322,7 @@ class Requests(Serving):
         fails_with("Timeout")
         self.service.silent = False
         wait_for("more attempts than a bug gets", lambda: len(self.service.asked) > 15)
-        wait_for("one notice", lambda: "an unavailable service in 5 of" in self.shown("status"))
+        wait_for("one notice", lambda: "a failing step or request in 5 of" in self.shown("status"))
         self.service.status = None
         self.assertEqual([says() for says in people], [["200 GET"]] * 5)
         self.assertEqual(len({each["Idempotency-Key"] for each in self.service.asked}), 5)

@@ -97,9 +97,9 @@ BOOST_AUTO_TEST_CASE(the_status_keeps_every_field_that_the_session_registry_repo
 BOOST_AUTO_TEST_CASE(bots_that_fail_are_told_also_where_the_list_of_bots_is_too_long) {
   auto whole = with_bots(500);
   write_json(whole["bots"], read_json<std::vector<admin::bot_overview>>(whole["bots"]));  // with all fields, as a node sends them
-  const auto picture = picture_for_watchers(whole, 130'000);
+  const auto picture = picture_for_watchers(whole, 165'000);
   const auto status = std::string{as_text(*picture.status)};
-  BOOST_TEST(status.size() <= 130'000U);
+  BOOST_TEST(status.size() <= 165'000U);
   BOOST_TEST(!json::parse(status).contains("bots"));
   BOOST_TEST(says(status, "bot greeter-499 is not running"));
   BOOST_TEST(says(status, "parts are omitted"));

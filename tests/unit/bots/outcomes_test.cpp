@@ -25,6 +25,13 @@ bots::dialogue converse(bots::context& c) {
     }
   } else if (text == "cancel") {
     c.cancel("job", "a");
+    c.cancel("case", "a");
+  } else if (text.starts_with("review ")) {
+    c.reply(co_await c.call("case", "a", text));
+  } else if (text == "refuse twice") {
+    co_await c.call("job", "a", text);
+  } else if (text == "open") {
+    c.tell("case", "a", text);
   } else {
     c.tell("job", "a", text);
   }
@@ -42,8 +49,11 @@ bots::dialogue run_job(bots::context& c) {
     c.reply(co_await c.timeout(c.call("desk", "a", c.text()), 1h));
     co_return;
   } catch (const bots::call_failed& failure) {
-    c.reply(failure.what());
+    if (c.text() != "refuse twice")
+      c.reply(failure.what());
   }
+  if (c.text() == "refuse twice")
+    co_await c.call("desk", "b", c.text());
   try {
     co_await c.call("desk", "b", "slow");
     c.reply("undone");
@@ -55,7 +65,7 @@ bots::dialogue run_job(bots::context& c) {
 
 bots::dialogue serve(bots::context& c) {
   const std::string text{c.text()};
-  if (text == "refuse")
+  if (text.starts_with("refuse"))
     c.refuse("no");
   if (text == "slow" || text == "fail later") {
     try {
@@ -71,6 +81,20 @@ bots::dialogue serve(bots::context& c) {
   c.reply(text);
 }
 
+bots::dialogue run_case(bots::context& c) {
+  const auto review = c.signal("text");
+  const std::string verdict{co_await review};
+  if (has_bug)
+    throw bots::error{"a bug"};
+  c.validate(verdict == "review good", "invalid");
+  review.reply("recorded");
+  try {
+    co_await c.sleep(1h);
+  } catch (const bots::call_failed&) {
+    c.reply("case undone");
+  }
+}
+
 const bots::program& ending_program() {
   struct declaration final : bots::program {
     declaration() : program{"actor"} {
@@ -79,6 +103,7 @@ const bots::program& ending_program() {
       on_timer("reminder", remind);
       actor_kind("job").on_text(run_job);
       actor_kind("desk").on_text(serve);
+      actor_kind("case").on_text(run_case);
     }
   };
   static const declaration declared;
@@ -114,7 +139,7 @@ struct outcome_stage : sdk_stage {
     has_bug = false;
   }
 
-  const permalink job = id_of_actor("job/a"), desk = id_of_actor("desk/a");
+  const permalink job = id_of_actor("job/a"), desk = id_of_actor("desk/a"), reviewed = id_of_actor("case/a");
 };
 
 } // namespace
@@ -216,6 +241,44 @@ BOOST_AUTO_TEST_CASE(an_operator_can_interrupt_or_kill_a_compensation) {
   says(1, "refuse");
   give({bot(), command::kill, storage::read_open_work(world.env->read(), bot(), job).suspended.value().id, job});
   BOOST_TEST(dead_letters().at(0).row.error == bots::killed_error);
+}
+
+BOOST_AUTO_TEST_CASE(an_undo_that_is_refused_is_listed_although_the_caller_hears_of_it) {
+  says(0, "refuse twice");
+  BOOST_TEST(texts(0) == lines{R"({"sentence":"no"})"}, boost::test_tools::per_element());
+  BOOST_TEST(dead_letters().at(0).row.error.ends_with("a compensation may be incomplete"));
+  BOOST_TEST(plan().has_value());
+}
+
+BOOST_AUTO_TEST_CASE(a_retry_that_refuses_its_signal_waits_again) {
+  says(1, "open");
+  fail_call("review bad");
+  BOOST_TEST(texts(0).empty());
+  give(plan().value().front());
+  restart();
+  says(0, "review good", 2 * hour_ms);
+  BOOST_TEST(texts(0) == (lines{R"({"sentence":"invalid"})", "recorded"}), boost::test_tools::per_element());
+  BOOST_TEST(dead_letters().empty());
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(the_sender_of_a_signal_that_fails_is_refused_by_a_drop) {
+  says(1, "open");
+  fail_call("review good");
+  give(plan_drop(world.env->read(), bot(), dead_letters().at(0).number));
+  BOOST_TEST(texts(0).at(0).find(failed_call_sentence) != std::string::npos);
+  BOOST_TEST(count_leftovers() == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_cancellation_that_reaches_a_dead_letter_ends_the_first_wait_of_its_retry) {
+  says(1, "open");
+  fail_call("review good");
+  give({bot(), command::resume, 0, reviewed});
+  says(1, "cancel");
+  give(plan().value().front());
+  BOOST_TEST(texts(0) == lines{"recorded"}, boost::test_tools::per_element());
+  BOOST_TEST(texts(1) == lines{"case undone"}, boost::test_tools::per_element());
+  BOOST_TEST(count_leftovers() == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(a_call_that_failed_below_level_5_was_refused_and_so_needs_force) {

@@ -36,7 +36,7 @@ result<node_answer<Answer>> ask_until_loaded(const bot_flags& flags, const admin
   auto answer = ask(flags, to, request);
   while (!answer && answer.error().code == ec::behind)
     answer = ask(flags, to, request);
-  if (!answer && answer.error().code == ec::unavailable)
+  if (!answer && (answer.error().code == ec::unavailable || answer.error().code == ec::version_conflict))
     answer.error().cause = error_cause::explained;
   return answer;
 }

@@ -70,7 +70,7 @@ void show_bot(const admin::bots::description& bot) {
     std::cout << "  node " << harmless(each.node) << ": " << harmless(each.host) << ", running " << each.running << ", runs "
               << each.runs << (each.reason.empty() ? "" : "; " + harmless(each.reason)) << "\n";
   for (const auto& [name, waiting] : here.details.outages)
-    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is unavailable; conversations waiting for it: " << waiting << "\n";
+    std::cout << paint(colour::yellow, "  outage: ") << harmless(name) << " is failing; conversations waiting for it: " << waiting << "\n";
   if (const auto restless = harmless(here.details.restless); !restless.empty())
     std::cout << paint(colour::yellow, "  never idle: ") << restless << "\n";
   if (const auto last = harmless(here.details.last_failure); !last.empty())

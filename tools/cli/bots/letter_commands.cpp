@@ -35,6 +35,8 @@ void print_letter_choices(const admin::invocations::letter_choices& choices) {
               << "a drop refuses it\n";
   if (choices.needs_force)
     std::cout << "  " << harmless(*choices.needs_force) << "\n";
+  else if (choices.can_cancel && choices.kind == "turn")
+    std::cout << "  a drop undoes none of its earlier work; signet bot cancel --letter lets it compensate instead\n";
 }
 
 void print_letter(const dead_letter& letter) {
@@ -47,18 +49,16 @@ void print_letter(const dead_letter& letter) {
   print_letter_choices(letter.choices);
   if (letter.steps > 0)
     std::cout << "  steps in its journal: " << letter.steps << "; signet trace shows which have succeeded"
-              << (!letter.choices.can_retry           ? ""
-                  : letter.choices.kind == "uncaught" ? ". A retry starts the failed steps of its last wait again"
-                                                      : ". A retry replays their results, including failures")
+              << (!letter.choices.can_retry ? ""
+                  : letter.choices.kind == "uncaught"
+                      ? ". A retry starts a failed step again, but raises a failed call or a timeout again"
+                      : ". A retry replays their results, including failures")
               << "\n";
   if (!letter.awaited.empty() && letter.awaited.size() < letter.steps)
     std::cout << "    earlier waits that are not shown: " << letter.steps - letter.awaited.size() << "\n";
   for (const auto& awaited : letter.awaited)
-    std::cout << "    awaited "
-              << (awaited == of_bots::awaits_group
-                      ? "a step, a signal, a sleep or a group of calls"
-                      : harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0))))
-              << "\n";
+    if (awaited != of_bots::awaits_group) // the journal does not name the members of other waits
+      std::cout << "    awaited " << harmless(readable_key(awaited.substr(awaited.starts_with('/') ? 1 : 0))) << "\n";
   if (!letter.trace.empty())
     std::cout << paint(colour::dim, harmless_lines(letter.trace)) << "\n";
 }

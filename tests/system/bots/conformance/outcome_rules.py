@@ -196,7 +196,7 @@ class UnhandledInputRules(Scenario):
     def test_a_call_without_a_handler_is_refused_and_a_tell_is_a_dead_letter(self) -> None:
         unhandled = {**BRIEF, "typed": True}
         self.says(["try", self.a, [], unhandled], SAY)
-        self.gets("failed: This actor takes no call of the type Notes now.")
+        self.gets("failed: This actor has no handler for the type Notes, and nothing waits for it.")
         self.assertEqual(self.env.letters(), [])
         self.says(["tell", self.a, [], unhandled])
         self.letter("no handler for Notes", self.a)
