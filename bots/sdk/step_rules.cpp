@@ -38,8 +38,8 @@ bool is_name_on_one_line(const std::string& name) {
 
 } // namespace
 
-std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
-                                        wall_ms now, std::uint64_t default_retry_ms) {
+std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out, wall_ms now,
+                                        std::uint64_t default_retry_ms) {
   actor_mail out{.kind = mail_kind::refusal, .actor = std::string{step_sender} + std::to_string(step.wanted.index)};
   if (is_outcome(result)) {
     out.kind = result.mail.front().kind;

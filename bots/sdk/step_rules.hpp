@@ -19,8 +19,8 @@ struct step_progress {
 };
 /// Counts an attempt, and returns the answer or refusal for the handler. Nothing: the step gets another attempt.
 /// `default_retry_ms` applies to a step without a policy of its own.
-std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out,
-                                        wall_ms now, std::uint64_t default_retry_ms);
+std::optional<actor_mail> count_attempt(step_progress& step, const turn_result& result, bool has_timed_out, wall_ms now,
+                                        std::uint64_t default_retry_ms);
 
 /// Whether a step that has no attempts left after this result becomes a dead letter, and does not fail its wait.
 bool waits_for_operator(const step_progress& given_up, const turn_result& result);

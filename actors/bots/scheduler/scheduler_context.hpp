@@ -33,7 +33,7 @@ struct bot_rules {
   std::uint64_t backlog_delay_ms = 20;     ///< likewise
   std::size_t backlog_min = 16;            ///< likewise
   std::uint64_t step_stop_ms = 5'000;      ///< for a step to stop; then its process is replaced
-  std::uint64_t step_retry_ms = 43'200'000; ///< the default policy of a step, from its first failure
+  std::uint64_t step_retry_ms = 43'200'000;  ///< the default policy of a step, from its first failure
   std::uint64_t step_host_idle_ms = 120'000; ///< longer than the backoff of a step
   std::size_t step_hosts_max = 8;            ///< of one release, without those for steps that may have ended a process
 };

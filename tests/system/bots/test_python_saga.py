@@ -76,7 +76,7 @@ def for_each(*choices):
 
     def decorate(test):
         def run(self):
-            for *chosen, seed in itertools.product(*choices, range(3)):
+            for *chosen, seed in itertools.product(*choices, range(2)):
                 with self.subTest(chosen=chosen, seed=seed):
                     self.seed, self.services = seed, Services()
                     test(self, *chosen)

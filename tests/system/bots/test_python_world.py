@@ -212,6 +212,12 @@ class PythonWorld(unittest.TestCase):
                 with self.assertRaisesRegex((OSError, RuntimeError), error + ".*PATH or set SIGNET_BINARY"):
                     Engine().open(0)
 
+    def test_the_engine_exits_cleanly_with_a_store_that_it_has_kept_for_reuse(self):
+        engine = Engine()
+        engine.open(0)
+        engine._stop()
+        self.assertEqual(engine._process.wait(), 0)
+
     def test_files_and_objects(self):
         alice = World(bot).user("alice")
         alice.sends_file("scan", b"a\xff" * 200_000)

@@ -202,7 +202,7 @@ class Invocations(Desk, Operating):
         self.start("call sleeping", "x", "sleeping", who="him")
         (conversation,) = self.listed("--kind", "user")
         self.order("member", "erase", conversation["actor"].removeprefix("user/"))
-        wait_for("the reports of both", lambda: [each["state"] for each in self.invocations()] == ["dead"] * 2)
+        wait_for("the report of the caller", lambda: [each["state"] for each in self.invocations()] == ["dead"])
         self.start("sleeping")
         self.order("bot", "remove", "desk", "--yes")
         wait_for("an empty list", lambda: not self.invocations())

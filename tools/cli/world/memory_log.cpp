@@ -51,6 +51,8 @@ memory_log::~memory_log() {
     spare_store() = std::move(store_);
 }
 
+void memory_log::close_spare_store() { spare_store().reset(); }
+
 entry_result memory_log::append(bytes entry, wall_ms now) {
   if (const auto set = set_entry_time(entry, now); !set)
     throw std::logic_error{render(set.error())};

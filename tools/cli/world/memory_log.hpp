@@ -15,6 +15,9 @@ public:
   memory_log(const memory_log&) = delete;
   ~memory_log();
 
+  /// Call it when no log is left. Closing a store needs static objects, which may be destroyed first at the exit.
+  static void close_spare_store();
+
   entry_result append(bytes entry, wall_ms now);
   /// Sees every entry. It is valid until the next call of committed().
   storage::write_txn& txn();

@@ -101,6 +101,7 @@ int serve_tests() {
   }
   std::ios::sync_with_stdio(false);
   test_server{}.serve();
+  memory_log::close_spare_store();
   return EXIT_SUCCESS;
 }
 

@@ -1,5 +1,6 @@
 """Flips bits in the store of a running node, which must heal."""
 import random
+import signal
 
 from tools.chaos.chaos_cluster import CODES
 
@@ -12,8 +13,10 @@ __all__ = ["is_possible", "run"]
 
 def run(env: Environment, rng: random.Random) -> None:
     node, count = rng.choice(env.cluster.nodes), rng.choice((1, 1, 2, 5, 20, 70))
-    if not env.recorded:  # beside the recorded load, the node must heal without any intervention
-        env.expected_exits = [CODES["io"], CODES["fenced"]]
+    # LMDB trusts the lengths in its pages, so a flip can also corrupt the node's memory. A service manager restarts it.
+    env.expected_exits = [-signal.SIGSEGV, -signal.SIGABRT]
+    if not env.recorded:  # beside the recorded load, the node must heal without any other intervention
+        env.expected_exits += [CODES["io"], CODES["fenced"]]
     env.recovery_limit_s = TRANSFER_S
     repairs = node.status().get("healed")
     env.cluster.silent = {node.name}  # it may begin with an empty store at any moment

@@ -14,7 +14,8 @@ def is_possible(env: Environment) -> bool:
 
 def run(env: Environment, rng: random.Random, variant: str) -> None:
     old = env.cluster.nodes[0]
-    env.show_effect("entries on the replaced node", old.replica().get("applied_index", 0))
+    applied = env.until(f"node {old.name} answers", lambda: old.replica().get("applied_index", 0))
+    env.show_effect("entries on the replaced node", applied)
     if variant == "dead":
         env.cluster.forget(old)
         membership.replace_dead_node(env, old.name)
