@@ -332,6 +332,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
     if (has_journals) {  // turn by turn, because a later turn of this entry may delete the journal or the timer
       write_actor_parts(txn, index, bot, turn, item);
       write_invocation(txn, bot, turn, number != 0 ? number : row.letters + 1);
+      erase_cancellations_without_letter(txn, bot, turn);
       for (const auto& written : turn.rows)  // the person may have been erased while the turn ran
         if (is_key_of_node(written.key) && is_erased(txn, written.about))
           end_wait_without_step(txn, {bot, turn.user, written.key});

@@ -8,8 +8,12 @@
 #include "storage/views/read.hpp"
 #include "storage/views/timers.hpp"
 
+#include <charconv>
+
 namespace signet::storage {
 namespace {
+
+constexpr std::string_view letter_cancellation_rows = "!k";
 
 constexpr std::string_view erased_person = "erased person";
 
@@ -158,7 +162,20 @@ void write_anonymous_report(write_txn& txn, log_index index, wall_ms now, const 
   put<table::bots>(txn, {bot}, row);
 }
 
-std::string cancellation_key_of_letter(std::uint64_t number) { return "!k" + std::to_string(number); }
+std::string cancellation_key_of_letter(std::uint64_t number) {
+  return std::string{letter_cancellation_rows} + std::to_string(number);
+}
+
+void erase_cancellations_without_letter(write_txn& txn, const permalink& bot, const bot_turn& turn) {
+  for (const auto& row : turn.rows) {
+    if (!row.key.starts_with(letter_cancellation_rows) || !is_key_of_node(row.key))
+      continue;
+    std::uint64_t number = 0;
+    std::from_chars(row.key.data() + letter_cancellation_rows.size(), row.key.data() + row.key.size(), number);
+    if (!find_dead_letter(txn, bot, number))
+      erase_actor_row(txn, {bot, turn.user, row.key});
+  }
+}
 
 std::optional<open_call> find_open_signal(const read_txn& txn, const permalink& bot, std::uint64_t number) {
   const auto terms = find_letter_terms(txn, bot, number);

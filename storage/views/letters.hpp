@@ -17,6 +17,8 @@ std::optional<letter_terms_row> find_letter_terms(const read_txn& txn, const per
 std::optional<open_call> find_open_signal(const read_txn& txn, const permalink& bot, std::uint64_t number);
 /// The row of its actor that says that a cancellation has reached the letter. It is deleted with the letter.
 std::string cancellation_key_of_letter(std::uint64_t number);
+/// The letter may have been retried or dropped since the turn that writes such a row has read it.
+void erase_cancellations_without_letter(write_txn& txn, const permalink& bot, const bot_turn& turn);
 
 /// Creates or renews the letter of a turn, and returns its number. `attempts`: those that have failed before this one.
 /// `payload`: of the timer that is the cause.
