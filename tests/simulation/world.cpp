@@ -22,6 +22,8 @@ constexpr wall_ms noon{1'700'000'000'000};
 constexpr micros settle_within = 10'000 * ms;
 /// The same when a node has to be taken in again, whose order may have been lost with a leader.
 constexpr micros recover_within = 60'000 * ms;
+/// The operator handles one dead letter at a time.
+constexpr micros tend_letter_within = 150 * ms;
 /// How often the views of one node are compared with the model while faults go on.
 constexpr micros views_every = 200 * ms;
 constexpr std::uint64_t events_max = 2'000'000;
@@ -354,7 +356,13 @@ void world::heal_and_settle() {
   bool well = false;
   const bool members_change = changes_wait();
   // New entries wait for nobody who comes or goes.
-  const auto within = [&] { return members_change && fresh == 0 ? recover_within : settle_within; };
+  std::uint64_t letters_max = 0;
+  const auto within = [&] {
+    for (auto& x : nodes_)
+      if (x.software)
+        letters_max = std::max(letters_max, x.software->store().read().count(table::dead_letters::ref));
+    return (members_change && fresh == 0 ? recover_within : settle_within) + letters_max * tend_letter_within;
+  };
   while (!well && now_ < begun + within()) {
     run_until(now_ + 50 * ms);
     operate();
