@@ -4,10 +4,10 @@ file(GLOB console CONFIGURE_DEPENDS admin/console/*)
 set(decisions
   bots/bot_core.cpp bots/stored_bot.cpp bots/queries/query_rules.cpp requests/request_progress.cpp clock/judged_clock.cpp
   requests/client_access.cpp
-  delivery/inbox_readers.cpp delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
+  delivery/puller.cpp session/window.cpp fanout/news.cpp sender/lane_gate.cpp
   session/admission.cpp session/core.cpp session/core_attached.cpp session/core_handshake.cpp session/inbound.cpp session/inbox_book.cpp
   session/core_flow.cpp session/login.cpp session/mqtt_rules.cpp session/parking.cpp session/payloads.cpp session/proof.cpp session/signatures.cpp session/state.cpp
-  session/stored_reads.cpp session/ordered_input.cpp replica/read_barrier.cpp delivery/unwritten.cpp supervision/backoff.cpp)
+  session/stored_reads.cpp delivery/unwritten.cpp supervision/backoff.cpp)
 list(TRANSFORM decisions PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 file(GLOB scheduling CONFIGURE_DEPENDS bots/records/*.cpp bots/scheduler/*.cpp bots/dispatch/*.cpp)
 list(APPEND decisions ${scheduling})

@@ -7,6 +7,7 @@
 #include "actors/bots/sandbox/sandbox.hpp"
 #include "actors/healing/healing.hpp"
 #include "actors/node_state.hpp"
+#include "messages/util/test_values.hpp"
 #include "actors/replica/replica.hpp"
 #include "actors/supervision/supervisor.hpp"
 #include "messages/envelope/keys.hpp"
@@ -75,8 +76,9 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
       return tl::make_unexpected(founded.error());
   storage::replicator_options replicating;
   replicating.store = how;
-  replicating.store.early_answers = true; // sessions and admin routes wait at s->barrier
-  replicating.store.readers = s->inboxes;
+  replicating.store.tail_bytes = test_value("SIGNET_TEST_TAIL_BYTES", 8U << 20);
+  replicating.store.commit_every_ms = test_value("SIGNET_TEST_COMMIT_MS", static_cast<std::uint32_t>(how.commit_every_ms));
+  replicating.has_clients = [counts = s->sessions] { return counts->running > 0; };
   const auto policy = founding_policy(settings, options.is_open_by_default);
   if (policy)
     replicating.store.first_entries.founding_policy = admission_policy_entry(settings, *policy);
@@ -235,9 +237,13 @@ void node::stop() {
   if (s.peers)
     s.peers->stop();
   s.files->lead_to({});
-  s.barrier->on_request(nullptr);
   s.system.reset();
   s.disk_watch.reset();
+  try {
+    s.store->close();
+  } catch (const storage::storage_failure& why) {
+    spdlog::error("tail_not_closed reason=\"{}\" next=\"the next start replays it\"", why.what());
+  }
   s.store.reset();  // first: the links wait for a name that is being looked up, and the next node for this lock
   s.peers.reset();
   spdlog::info("stopped");

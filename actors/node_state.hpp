@@ -40,8 +40,6 @@ struct node::state {
   cluster_id cluster;
   std::shared_ptr<const signing_key> key, sealing_key;
   std::shared_ptr<storage::replicator> store;
-  std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
-  std::shared_ptr<inbox_readers> inboxes = std::make_shared<inbox_readers>(barrier);
   std::unique_ptr<node_clock> clock;
   std::optional<restore_gate> restored;
   space_reclaimer reclaimer;
@@ -92,9 +90,9 @@ struct node::state {
   security_actor the_security() const { return services.find<security_actor>("security"); }
   fanout_actor the_fanout() const { return services.find<fanout_actor>("fan-out"); }
   running_node running() {
-    return {settings, cluster,     *key,    store->store(), trusted, *clock, door,     peers.get(), disk_watch.get(),
-            readers,  growth,      *live,   stopping,       *system, root,   services, *files,      *restored,
-            *queries, bot_runners, backups, *barrier,       links,   *push,  uploads,  loader,      replays};
+    return {settings, cluster,     *key,    store->store(), trusted, *clock,  door,     peers.get(), disk_watch.get(),
+            readers,  growth,      *live,   stopping,       *system, root,    services, *files,      *restored,
+            *queries, bot_runners, backups, links,          *push,   uploads, loader,   replays};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

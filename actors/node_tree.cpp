@@ -48,7 +48,7 @@ child_specs node::state::tree() {
                                     manager.alive();
                                     look_at_clocks();
                                   },
-                                  [this] { return restored->is_closed() || awaits_admission; }, barrier});
+                                  [this] { return restored->is_closed() || awaits_admission; }});
     if (peers)
       peers->run(handle, *store);
     return handle;
@@ -195,8 +195,7 @@ child_specs node::state::clients() {
   out.push_back(worker("cursors", "cursors",
                        [this](starting& at) { return at.self().spawn(cursors, the_replica(), beside_log); }));
   out.push_back(worker("senders", "senders", [this, disk](starting& at) {
-    return at.self().spawn(senders,
-                           sender_services{disk, cluster, the_replica(), the_security(), clock.get(), barrier});
+    return at.self().spawn(senders, sender_services{disk, cluster, the_replica(), the_security(), clock.get()});
   }));
   out.push_back(worker("sessions", "registry", [this, disk](starting& at) {
     return spawn_session_registry(at.self().system(),
@@ -216,8 +215,6 @@ child_specs node::state::clients() {
 caf::actor node::state::open_listeners(starting& at) {
   auto given = std::make_shared<session_services>();
   given->disk = &store->store();
-  given->barrier = barrier;
-  given->inboxes = inboxes;
   given->senders = at.get<senders_actor>("senders");
   given->replica = the_replica();
   given->fanout = the_fanout();

@@ -1,7 +1,6 @@
 #include "actors/admin/draining.hpp"
 
 #include "actors/listeners/client_listeners.hpp"
-#include "actors/replica/read_barrier.hpp"
 #include "storage/cluster/replicator.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -51,7 +50,6 @@ void drain(const running_node& at) {
   // Commands that read the stopped store see only what is applied. A notice of the last commit may still be due.
   if (at.peers)
     std::this_thread::sleep_for(std::chrono::milliseconds{2 * storage::commit_notice_delay_ms});
-  (void)at.barrier.wait(drain_timeout);
 }
 
 } // namespace signet

@@ -3,7 +3,6 @@
 #include "actors/admin/node_status.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/links/peering.hpp"
-#include "actors/replica/read_barrier.hpp"
 #include "messages/actors.hpp"
 #include "messages/entries/entries.hpp"
 #include "storage/metadata/rows.hpp"
@@ -46,7 +45,6 @@ void vouch_for_members(const running_node& at) {
 bool restore_recorder::poll(const running_node& at) {
   constexpr std::uint64_t retry_ms = 30'000;
   const auto replica = query_replica(at);
-  (void)at.barrier.wait(status_timeout);
   {
     const auto txn = at.store.read();
     if (!storage::is_restore_unrecorded(txn))

@@ -114,7 +114,7 @@ void add_replica(page& out, const admin::replica_status& replica) {
           gauge, replica.beginning_index);
   out.add_refusals("proposal", replica.refused);
   out.add_histogram("signet_commit_seconds", "Time from a proposal until it is durable on a majority and applied", replica.commit_seconds);
-  out.add_histogram("signet_sync_seconds", "Duration of one store commit, including write and fsync", replica.sync_seconds);
+  out.add_histogram("signet_sync_seconds", "Duration of one durable write to the tail file or the data file", replica.sync_seconds);
   out.add_histogram("signet_turn_entries", "Proposals answered per iteration of the replica's event loop", replica.turn_entries);
 }
 

@@ -12,7 +12,6 @@
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/listeners/client_listeners.hpp"
-#include "actors/replica/read_barrier.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/admin/backup.hpp"
 #include "messages/admin/cluster.hpp"
@@ -149,22 +148,12 @@ std::vector<route_row> route_table() {
   };
 }
 
-/// A route sees every message that this node has acknowledged. Status and metrics also answer while the disk is
-/// stalled.
-result<std::string> handle_after_barrier(const route_row& row, const running_node& at, const std::string& body) {
-  if (row.spec.thread == route_thread::worker && !at.barrier.wait(status_timeout) &&
-      row.spec.method == http_method::post)
-    return fail(ec::overloaded, "the node is still writing acknowledged messages to its disk; try again");
-  return row.handler(at, body);
-}
-
 } // namespace
 
 std::vector<admin_route> node_routes(const running_node& at) {
   std::vector<admin_route> out;
   for (const auto& row : route_table())
-    out.push_back(
-        {row.spec, std::bind_front(handle_after_barrier, row, at), std::bind_front(&console_links::admits, &at.links)});
+    out.push_back({row.spec, std::bind_front(row.handler, at), std::bind_front(&console_links::admits, &at.links)});
   return out;
 }
 

@@ -22,7 +22,6 @@ class peering;
 class program_uploads;
 class push_service;
 class query_service_handle;
-class read_barrier;
 class reader_watch;
 class release_loader;
 class replay_hosts;
@@ -54,7 +53,6 @@ struct running_node {
   const query_service_handle& queries;
   const supervision::directory& bot_runners; ///< by the name of the bot
   const backup_schedule& backups;
-  read_barrier& barrier;
   console_links& links;
   const push_service& push;
   program_uploads& uploads;

@@ -33,10 +33,6 @@ void replica_state::start(replica_services services) {
     std::erase_if(watchers_, [&](const caf::actor& each) { return each.address() == down.source; });
   });
   services_ = std::move(services);
-  services_.barrier->on_request([address = self_->address()] {
-    if (const auto handle = caf::actor_cast<replica_actor>(address))
-      caf::anon_send(handle, turn_atom_v);
-  });
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
   desk_.emplace(*services_.replicator, read_u64(drawn.data()));
@@ -212,8 +208,10 @@ void replica_state::send_frames(std::vector<storage::outgoing_frame> frames) {
       ++frames_unsent_;
 }
 
-void replica_state::deliver(std::vector<storage::proposal_answer> answers) {
-  services_.barrier->promise(services_.replicator->promised());
+void replica_state::deliver(std::vector<storage::proposal_answer> answers, log_index applied) {
+  // Wake the readers first: the authors' answers are many.
+  if (std::exchange(announced_, applied) != applied && fanout_)
+    self_->send(fanout_, log_advanced{applied});
   const auto now = std::chrono::steady_clock::now();
   if (!answers.empty())
     turn_entries_.observe(static_cast<double>(answers.size()));
@@ -240,22 +238,16 @@ void replica_state::ask_for_turn() {
 void replica_state::turn() {
   turn_pending_ = false;
   auto credits = std::exchange(credits_, {});
-  if (services_.barrier->take_request() || !readers_.empty())
-    services_.replicator->request_apply();
   auto done = services_.replicator->turn(services_.clock->steady(), services_.clock->wall(),
                                          [this](auto frames) { send_frames(std::move(frames)); },
-                                         [this](auto answers) { deliver(std::move(answers)); });
+                                         [this](auto answers, log_index applied) { deliver(std::move(answers), applied); });
   ++turns_;
   for (const auto& alarm : done.alarms)
     spdlog::error("cluster_alarm what=\"{}\"", alarm);
   if (done.fenced)
     services_.fail_stop(72, render(*done.fenced));
   send_frames(std::move(done.frames));
-  services_.barrier->publish(done.applied);
-  // Wake the readers first: what they need to see is durable, and the authors' answers are many.
-  if (done.advanced && fanout_)
-    self_->send(fanout_, log_advanced{done.applied});
-  deliver(std::move(done.answers));
+  deliver(std::move(done.answers), done.applied);
   for (const auto& refused : done.refused)
     spdlog::warn("peer_message_refused reason=\"{}\"", refused);
   for (const auto& each : done.requests)

@@ -11,7 +11,6 @@
 
 #include "actors/replica/cursor_rounds.hpp"
 #include "actors/replica/operator_desk.hpp"
-#include "actors/replica/read_barrier.hpp"
 #include "messages/actors.hpp"
 #include "messages/envelope/key_folder.hpp"
 #include "messages/util/histogram.hpp"
@@ -39,7 +38,6 @@ struct replica_services {
   std::function<void()> alive{};
   /// Whether the restore gate is closed; empty: there is none.
   std::function<bool()> is_restoring{};
-  std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
 };
 
 class replica_state {
@@ -71,10 +69,11 @@ private:
   void tell_watchers();
   void tell_role();
   void send_frames(std::vector<storage::outgoing_frame> frames);
-  void deliver(std::vector<storage::proposal_answer> answers);
+  void deliver(std::vector<storage::proposal_answer> answers, log_index applied);
 
   replica_actor::pointer self_;
   replica_services services_;
+  log_index announced_{};  // to the fan-out
   fanout_actor fanout_;
   std::vector<caf::actor> watchers_;  // until they end
   leadership told_;

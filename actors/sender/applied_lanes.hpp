@@ -30,7 +30,6 @@ public:
   bool fork_known(const lane_id& lane, lane_number n, const link& refused) override {
     return storage::get<storage::table::forks>(txn_, {lane, n, refused}).has_value();
   }
-  log_index applied_index() override { return storage::read_applied(txn_).index; }
   bool is_complete() override {
     if (!complete_)
       complete_ = storage::holds_all_that_is_committed(txn_);

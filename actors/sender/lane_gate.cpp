@@ -19,7 +19,6 @@ struct lane_gate::lane_here {
   lane_number in_flight_n{};      // and what is on its way
   numbers in_doubt;               // and what may be
   numbers fresh;                  // of this batch, what stands nowhere yet
-  lane_tail highest;              // of this batch
   storage::lane_judge judge;      // begins behind what is on its way
   bool known_recipient = false, over_quota = false;
   bool uncertain = false;         // what is on its way may not come
@@ -28,7 +27,6 @@ struct lane_gate::lane_here {
 
 lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const message_view> messages,
                                     std::optional<outcome_code> barred, lane_lookup& applied) {
-  forget_visible(applied);
   verdict out;
   out.outcomes.reserve(messages.size());
   std::unordered_map<permalink, lane_here, id_hash> lanes;
@@ -54,8 +52,6 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
         last->applied_n = tail.n;
         last->known_recipient = applied.recipient_known(header.recipient);
         last->over_quota = applied.is_over_quota(header.recipient);
-        if (acknowledged_n(id) > tail.n)
-          tail = acknowledged_.at(id).tail;
         if (auto flying = in_flight_.find(id); flying != in_flight_.end()) {
           last->uncertain = flying->second.uncertain;
           if (flying->second.tail.n > tail.n)
@@ -67,8 +63,6 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
         last->judge = storage::lane_judge(tail.n, tail.link);
       }
     }
-    if (header.n > last->highest.n)
-      last->highest = {header.n, message.link};
     bool is_unproven = false;  // its number is pruned, so it is refused but is no evidence of a fork
     auto why = barred;
     if (header.author != author_)
@@ -128,7 +122,7 @@ lane_gate::verdict lane_gate::judge(const public_key& signer, std::span<const me
     if (value(here.fresh.last) == 0)
       continue;
     const lane_id id{signer, recipient};
-    batch.lanes.push_back({id, here.fresh, here.moved, here.highest});
+    batch.lanes.push_back({id, here.fresh, here.moved});
     if (!here.moved)
       continue;
     auto& flying = in_flight_[id];
@@ -149,25 +143,6 @@ bool lane_gate::came_too_early(std::uint64_t ticket, std::span<const outcome> ac
   return false;
 }
 
-void lane_gate::acknowledged_early(std::uint64_t ticket, log_index index) {
-  const auto found = batches_.find(ticket);
-  if (found == batches_.end())
-    return;
-  for (const auto& each : found->second.lanes)
-    if (each.highest.n > acknowledged_n(each.lane))
-      acknowledged_[each.lane] = {each.highest, index};
-}
-
-void lane_gate::forget_visible(lane_lookup& applied) {
-  if (!acknowledged_.empty())
-    std::erase_if(acknowledged_, [visible = applied.applied_index()](const auto& each) { return each.second.index <= visible; });
-}
-
-lane_number lane_gate::acknowledged_n(const lane_id& lane) const {
-  const auto found = acknowledged_.find(lane);
-  return found == acknowledged_.end() ? lane_number{} : found->second.tail.n;
-}
-
 void lane_gate::settled(std::uint64_t ticket, std::span<const outcome> actual) { end(ticket, actual, actual.empty()); }
 
 void lane_gate::refused(std::uint64_t ticket) { end(ticket, {}, false); }
@@ -180,7 +155,7 @@ void lane_gate::end(std::uint64_t ticket, std::span<const outcome> actual, bool 
   bool as_predicted = actual.size() == batch.predicted.size();
   for (std::size_t i = 0; as_predicted && i < actual.size(); ++i)
     as_predicted = batch.predicted[i].code != outcome_code::accepted || actual[i].good();
-  for (const auto& [lane, fresh, moved, highest] : batch.lanes) {
+  for (const auto& [lane, fresh, moved] : batch.lanes) {
     if (!actual.empty()) {
       in_doubt_.erase(lane);  // what had been written before it is applied, too
     } else if (unknown) {
@@ -208,7 +183,7 @@ bool lane_gate::may_stand(std::uint64_t ticket, const public_key& signer, std::s
     const lane_id lane{signer, messages[i].header.recipient};
     const auto n = messages[i].header.n;
     const auto doubt = in_doubt_.find(lane);
-    if ((doubt != in_doubt_.end() && doubt->second.hold(n)) || n <= acknowledged_n(lane) || n <= applied.tail(lane).n)
+    if ((doubt != in_doubt_.end() && doubt->second.hold(n)) || n <= applied.tail(lane).n)
       return true;
     for (const auto& [other, batch] : batches_)
       for (const auto& each : batch.lanes)

@@ -39,7 +39,6 @@ public:
   virtual bool fork_known(const lane_id& lane, lane_number n, const link& refused) = 0;
   /// Nothing is committed that this state lacks.
   virtual bool is_complete() { return true; }
-  virtual log_index applied_index() { return {}; }
 };
 
 class lane_gate {
@@ -65,9 +64,6 @@ public:
   bool came_too_early(std::uint64_t ticket, std::span<const outcome> actual) const;
   /// The batch of that ticket has been answered. Empty `actual`: the outcome is unknown.
   void settled(std::uint64_t ticket, std::span<const outcome> actual);
-  /// Before settled(): all of it was accepted at `index`, which may not be visible yet. Until it is, the gate remembers
-  /// where its lanes end.
-  void acknowledged_early(std::uint64_t ticket, log_index index);
   /// It was refused before it reached the log: nothing of it has happened.
   void refused(std::uint64_t ticket);
   /// Of the batch of that ticket, which was refused: whether an earlier sending of some of its messages may have written
@@ -79,8 +75,6 @@ public:
 
 private:
   struct lane_here;
-  void forget_visible(lane_lookup& applied);
-  lane_number acknowledged_n(const lane_id& lane) const;
   void end(std::uint64_t ticket, std::span<const outcome> actual, bool unknown);
 
   struct lane_in_flight {
@@ -100,11 +94,6 @@ private:
     lane_id lane;
     numbers fresh;                    // its messages that stood nowhere
     bool moved = false;               // false: all of them are in flight already
-    lane_tail highest;                // of all its messages in this batch
-  };
-  struct lane_acknowledged {
-    lane_tail tail;
-    log_index index{};
   };
   struct batch_in_flight {
     std::vector<lane_proposed> lanes;
@@ -117,7 +106,6 @@ private:
   std::unordered_map<std::uint64_t, batch_in_flight> batches_;
   /// Messages that may stand and are not applied. Until the log says something of their lane.
   std::unordered_map<lane_id, numbers, id_hash> in_doubt_;
-  std::unordered_map<lane_id, lane_acknowledged, id_hash> acknowledged_;
   std::uint64_t last_ticket_ = 0;
 };
 

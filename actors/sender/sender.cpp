@@ -147,8 +147,6 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
       [this, promise, ticket = verdict.ticket, root, proven,
        links = std::move(links)](const entry_result& done) mutable {
         const bool early = gate_->came_too_early(ticket, done.outcomes);
-        if (done.all_good() && !services_.barrier->is_visible(done.index))
-          gate_->acknowledged_early(ticket, done.index);
         gate_->settled(ticket, done.outcomes);
         if (early)
           promise.deliver(to_caf({ec::unknown_outcome, "it has overtaken an earlier batch of its lane"}));

@@ -2,7 +2,6 @@
 // SENDER: one for each author. Verifies the signature, asks the lane gate, proposes, answers with a receipt.
 // SENDERS: finds or starts the author's SENDER and hands the batch on; lets idle ones go.
 
-#include "actors/replica/read_barrier.hpp"
 #include "actors/sender/lane_gate.hpp"
 #include "messages/actors.hpp"
 #include "messages/envelope/receipt.hpp"
@@ -30,7 +29,6 @@ struct sender_services {
   replica_actor replica;
   security_actor security;
   clock_source* clock = &system_clock();
-  std::shared_ptr<const read_barrier> barrier = std::make_shared<read_barrier>();
   std::shared_ptr<sender_counts> counts = std::make_shared<sender_counts>();
 };
 

@@ -47,14 +47,9 @@ public:
   /// When it wants in::ticked; `never`: not at all.
   steady_ms next_deadline(moment now);
 
-  /// Whether the answer to this packet, if it came next, could depend on messages that were acknowledged before it.
-  bool is_request(const mqtt::packet& packet) const;
-
   const session_key& key() const { return key_; }
   std::uint64_t epoch() const { return epoch_; }
   bool waits_for_inbox() const { return phase_ == phase::attached && inbox_asked_; }
-  /// Whether it reads its inbox and has yet to send this position.
-  bool lacks(inbox_position position) const { return phase_ == phase::attached && inbox_mine_ && delivery_.next() <= position; }
   /// Messages that left for the client, and publishes of them that it has not acknowledged.
   std::uint64_t delivered() const { return delivered_; }
   std::size_t unacknowledged() const { return delivery_.in_flight(); }
@@ -84,7 +79,6 @@ private:
   void on(in::close&);
   void on(in::yield&);
   void on(service_reply&);
-  void on(early_delivery&);
 
   // handshake (core_handshake.cpp)
   void take_connect(mqtt::connect& packet);
@@ -121,7 +115,6 @@ private:
   bool deliver(inbox_position first, inbox_position last, std::size_t payload_bytes_max,
                const delivery_in_flight* again);
   void send_delivery(inbox_position first, pulled messages, const delivery_in_flight* again);
-  bool may_send(const early_delivery& messages) const;
   bool standing();
   bool may_watch() { return around_.reads.watches_until(key_.identity) > now_.wall; }
   void begin_watching();

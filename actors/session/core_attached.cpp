@@ -32,17 +32,6 @@ void session_core::take_attached(mqtt::packet& packet) {
   }
 }
 
-bool session_core::is_request(const mqtt::packet& packet) const {
-  const auto* publish = std::get_if<mqtt::publish>(&packet);
-  if (phase_ != phase::attached || publish == nullptr)
-    return false;
-  const auto role = topic_aliases{aliases_}.resolve(*publish);
-  // Another connection of the device may have got that position early.
-  if (role == topic_role::ack)
-    return read_position(publish->payload).value_or(inbox_position{}) > known_end_;
-  return role && *role != topic_role::outbox;
-}
-
 // ---- publish --------------------------------------------------------------------------------------------------------
 
 void session_core::take(mqtt::publish& packet) {

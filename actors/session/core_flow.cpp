@@ -3,7 +3,6 @@
 #include "actors/session/core.hpp"
 #include "actors/session/standing.hpp"
 #include "messages/envelope/delivery.hpp"
-#include "messages/util/hooks.hpp"
 
 #include <algorithm>
 
@@ -47,10 +46,6 @@ void session_core::pump_delivery() {
     return;
   if (queued_ < settings_.output_pause_bytes)
     output_paused_ = false;
-  // The previous connection may have got messages early. They can be read again only once they are applied.
-  if (const auto needed = delivery_.resend_end();
-      needed > known_end_ && needed > around_.reads.inbox_end(key_.identity))
-    return;
   std::optional<inbox_position> end; // the views do not change within a step
   while (queued_ < settings_.output_pause_bytes) {
     if (auto again = delivery_.take_resend()) {
@@ -89,31 +84,6 @@ bool session_core::deliver(inbox_position first, inbox_position last, std::size_
     return false;
   send_delivery(first, std::move(*pulled), again);
   return true;
-}
-
-void session_core::on(early_delivery& messages) {
-  if (!lacks(messages.last))
-    return;
-  // Once the messages are applied, an erasure may have followed, and only the store knows of that.
-  const auto applied_end = around_.reads.inbox_end(key_.identity);
-  if (applied_end >= delivery_.next() && !SIGNET_BUG("DELIVER_ERASED"))
-    pump_delivery();
-  if ((applied_end >= messages.first && !SIGNET_BUG("DELIVER_ERASED")) || !may_send(messages) || !standing())
-    return;
-  known_end_ = std::max(known_end_, messages.last);
-  send_delivery(messages.first, {*messages.payload, messages.last}, nullptr);
-}
-
-bool session_core::may_send(const early_delivery& messages) const {
-  // A resend must fit the same positions into one publish, and the packer estimates sizes generously.
-  const auto size_bytes = 2 * messages.payload->size() + delivery_bytes_min;
-  const auto quality = subscribed_.of(topic_role::inbox);
-  if (phase_ != phase::attached || !quality || messages.first != delivery_.next() || value(delivery_.resend_end()) != 0)
-    return false;
-  if (*quality == mqtt::qos::at_least_once && !delivery_.has_room())
-    return false;
-  return size_bytes <= payload_bytes_max_ && queued_ < settings_.output_pause_bytes &&
-         (!facts_.asks_pulse || messages.payload->size() <= ration_.room());
 }
 
 void session_core::send_delivery(inbox_position first, pulled messages, const delivery_in_flight* again) {

@@ -8,6 +8,7 @@
 namespace signet {
 
 struct session_counts {
+  std::atomic<std::uint64_t> running{0};          ///< sessions, logged in or not
   std::atomic<std::uint64_t> batches_waiting{0};  ///< handed to a sender, not answered yet
   std::atomic<std::uint64_t> delivered{0};        ///< messages that left for a client; again after a reconnect: counted again
   std::atomic<std::uint64_t> unacknowledged{0};   ///< publishes to clients that wait for a PUBACK
@@ -16,9 +17,12 @@ struct session_counts {
 /// One session's part of it. What it has under way ends with it.
 class session_share {
 public:
-  explicit session_share(std::shared_ptr<session_counts> all) : all_{std::move(all)} {}
+  explicit session_share(std::shared_ptr<session_counts> all) : all_{std::move(all)} { ++all_->running; }
   session_share(const session_share&) = delete;
-  ~session_share() { now(0, 0, delivered_); }
+  ~session_share() {
+    now(0, 0, delivered_);
+    --all_->running;
+  }
 
   void now(std::uint64_t batches_waiting, std::uint64_t unacknowledged, std::uint64_t delivered) {
     move(all_->batches_waiting, batches_waiting_, batches_waiting);

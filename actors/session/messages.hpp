@@ -12,7 +12,6 @@
 //   SESSION → REGISTRY   attach_asked, session_left, inbox_asked, inbox_left, wake_asked
 
 #include "actors/bridge/link_messages.hpp"
-#include "actors/delivery/early_delivery.hpp"
 #include "actors/session/signatures.hpp"
 #include "actors/session/state.hpp"
 #include "messages/actors.hpp"
@@ -138,7 +137,6 @@ SIGNET_SESSION_MESSAGE(proof_found)
 SIGNET_SESSION_MESSAGE(picture_asked)
 SIGNET_SESSION_MESSAGE(node_picture)
 SIGNET_SESSION_MESSAGE(service_reply)
-SIGNET_SESSION_MESSAGE(early_delivery)
 CAF_END_TYPE_ID_BLOCK(signet_sessions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::close_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::yield_asked)
@@ -158,7 +156,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::proof_found)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::picture_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::node_picture)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::service_reply)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::early_delivery)
 
 namespace signet {
 

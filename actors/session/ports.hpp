@@ -3,7 +3,6 @@
 // numbers, storage is an interface of reads, network and actors are lists of things to do.
 
 #include "actors/bridge/link.hpp"
-#include "actors/delivery/early_delivery.hpp"
 #include "actors/session/payloads.hpp"
 #include "actors/session/signatures.hpp"
 #include "actors/session/state.hpp"
@@ -146,7 +145,7 @@ using session_input =
   std::variant<in::started, in::packet_came, in::read_done, in::malformed, in::lost, in::ticked, in::output_refused,
                in::verified, in::opening_answered, in::renewal_answered, in::identity_answered, in::erasure_answered, in::batch_answered,
                in::proof_answered, in::picture_came, in::attached, in::inbox_answered, in::inbox_grew, in::identity_moved,
-               in::stale, in::close, in::yield, service_reply, early_delivery>;
+               in::stale, in::close, in::yield, service_reply>;
 
 // ---- outputs, to be done in order -----------------------------------------------------------------------------------
 

@@ -4,7 +4,6 @@
 #include "actors/session/request_dispatcher.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
-#include "actors/session/ordered_input.hpp"
 #include "actors/session/stored_reads.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/envelope/keys.hpp"
@@ -26,8 +25,6 @@ using std::chrono::milliseconds;
 
 // Deadlines closer than this get a timer of their own; the others wait for the registry's ticker.
 constexpr std::uint64_t own_timer_ms_max = 150;
-// A session that falls further behind pulls its messages from the store.
-constexpr unsigned early_deliveries_max = 4;
 // For what other nodes know of a cursor: they answer within some ms, or not at all.
 constexpr milliseconds cursor_timeout{300};
 // The inbox of a device could not be taken now: there is no majority.
@@ -77,9 +74,6 @@ public:
 
 private:
   void arrived(packets_arrived& read);
-  void take(session_input from_link);
-  void take_held();
-  void deliver_early(const early_delivery& messages);
   void step(session_input input);
   void advance(session_input input);
   void settle();
@@ -130,12 +124,9 @@ private:
   std::optional<stored_reads> reads_;
   std::unique_ptr<gate_ticket> gate_;
   std::optional<session_core> core_;
-  std::optional<ordered_input> input_;
   std::optional<request_dispatcher> requests_;
   std::optional<session_share> share_;
   std::optional<permalink> following_;
-  inbox_readers::subscription reading_;
-  std::shared_ptr<std::atomic<unsigned>> early_waiting_ = std::make_shared<std::atomic<unsigned>>(0);  // in the mailbox
   wake_flag wake_;
   caf::typed_response_promise<yielded> handing_over_;
   steady_ms wake_at_ = never;    // asked of the registry
@@ -168,30 +159,18 @@ bool session_state::start(session_services_ptr services, client_link_ptr link) {
   gate_ = std::make_unique<gate_ticket>(*services_->gate, std::move(ticket));
   share_.emplace(services_->counts);
   core_.emplace(session_core::surroundings{context_of(*services_, *link_), *services_->random, *reads_, *gate_});
-  input_.emplace(*services_->barrier, *core_, [to = self_->address()] {
-    if (const auto session = caf::actor_cast<caf::actor>(to))
-      caf::anon_send(session, drain_atom_v);
-  });
   step(in::started{});
   return true;
 }
 
 caf::behavior session_state::make_behavior() {
   return {[this](packets_arrived& read) { arrived(read); },
-          [this](const packets_malformed& what) {
-            take(in::malformed{what.reason, what.answer_as});
-            settle();
-          },
-          [this](const link_lost&) {
-            take(in::lost{});
-            settle();
-          },
-          [this](drain_atom) { take_held(); },
+          [this](const packets_malformed& what) { step(in::malformed{what.reason, what.answer_as}); },
+          [this](const link_lost&) { step(in::lost{}); },
           [this](const inbox_advanced&) {
             wake_.lower();
             step(in::inbox_grew{});
           },
-          [this](const early_delivery& messages) { deliver_early(messages); },
           [this](const identity_changed&) { step(in::identity_moved{}); },
           [this](const close_asked& why) { step(in::close{why.reason}); },
           [this](yield_asked) -> caf::result<yielded> {
@@ -217,30 +196,12 @@ caf::behavior session_state::make_behavior() {
 
 void session_state::arrived(packets_arrived& read) {
   for (auto& packet : read.packets) {
-    take(in::packet_came{std::move(packet)});
+    advance(in::packet_came{std::move(packet)});
     if (core_->finished())
       return settle();
   }
-  take(in::read_done{read.credit});
+  advance(in::read_done{read.credit});
   settle();
-}
-
-void session_state::take(session_input from_link) {
-  if (!input_->holds(from_link))
-    advance(std::move(from_link));
-}
-
-void session_state::take_held() {
-  while (auto next = input_->next())
-    advance(std::move(*next));
-  settle();
-}
-
-void session_state::deliver_early(const early_delivery& messages) {
-  --*early_waiting_;
-  step(messages);
-  if (core_->lacks(messages.last))
-    services_->barrier->request_apply();
 }
 
 void session_state::step(session_input input) {
@@ -455,13 +416,6 @@ void session_state::act(out::follow& what) {
   following_ = what.who;
   requests_.emplace(self_, *services_, core_->key());
   self_->send(services_->fanout, follow_atom_v, what.who, me(), wake_);
-  reading_ = services_->inboxes->subscribe(what.who, [to = self_->address(), waiting = early_waiting_, barrier = services_->barrier](const early_delivery& messages) {
-    if (*waiting >= early_deliveries_max)
-      return barrier->request_apply();
-    ++*waiting;
-    if (const auto session = caf::actor_cast<caf::actor>(to))
-      caf::anon_send(session, messages);
-  });
 }
 
 void session_state::act(out::ask_inbox&) {

@@ -2,10 +2,8 @@
 // SESSION: one actor for each connection. Receives, asks session_core, does what it says. Lives as long as its
 // connection: it ends after link_lost, or after it has closed the link itself.
 
-#include "actors/delivery/inbox_readers.hpp"
 #include "actors/session/signal_board.hpp"
 #include "actors/files/files.hpp"
-#include "actors/replica/read_barrier.hpp"
 #include "actors/session/counts.hpp"
 #include "actors/session/messages.hpp"
 #include "actors/session/settings.hpp"
@@ -45,8 +43,6 @@ struct session_services {
   cluster_id cluster;
   std::shared_ptr<admission> gate;
   std::shared_ptr<session_counts> counts = std::make_shared<session_counts>();
-  std::shared_ptr<read_barrier> barrier = std::make_shared<read_barrier>();
-  std::shared_ptr<inbox_readers> inboxes = std::make_shared<inbox_readers>(barrier);
   std::shared_ptr<unwritten> beside_log = std::make_shared<unwritten>();
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>();

@@ -33,13 +33,6 @@ std::optional<delivery_in_flight> delivery_window::take_resend() {
   return std::nullopt;
 }
 
-inbox_position delivery_window::resend_end() const {
-  inbox_position out{};
-  for (auto i = resent_; i < resend_; ++i)
-    out = std::max(out, in_flight_[i].last);
-  return out;
-}
-
 mqtt::packet_id delivery_window::sent(inbox_position last) {
   do
     ++last_id_;

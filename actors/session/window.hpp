@@ -23,8 +23,6 @@ public:
 
   /// Resumed publishes that have not been sent on this connection yet, oldest first.
   std::optional<delivery_in_flight> take_resend();
-  /// The last position of those; 0 if there are none.
-  inbox_position resend_end() const;
   /// For one more publish. What was acknowledged out of order takes none; only a client that also jumps about can fill the table.
   bool has_room() const { return in_flight() < quota_ && in_flight_.size() < 4U * quota_; }
   inbox_position next() const { return next_; }

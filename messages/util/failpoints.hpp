@@ -14,12 +14,12 @@
 //   on_become_leader            this node was elected
 //   after_entries_before_apply  new entries stand in the open transaction, their effects do not
 //   before_apply, after_apply   of one entry
-//   after_delivery_before_apply a reader has been offered a message whose effects are not durable
 //   vote_before_commit, _after_commit      a term or a vote is in this transaction
 //   after_send_before_commit    entries have left for the followers, and stand nowhere on this disk yet
 //   txn_before_commit, txn_after_commit
 //   snapshot_taken              the core forgets entries that are applied
 //   after_commit_before_send, after_commit_before_ack   durable; nobody has been told
+//   before_periodic_commit, after_periodic_commit   of the rows in memory to LMDB
 //   conf_change_before, _after  the leader appends a configuration
 //   before_vote_allowed         a member that has caught up is about to get its vote
 // While the beginning of the log moves, and a new node takes it (storage/snapshot):

@@ -5,9 +5,10 @@
 //
 //   NOSYNC            LMDB commits without fdatasync
 //   ACK_EARLY         an entry is reported durable before its transaction is committed
-//   ACK_UNCOMMITTED   a batch is answered when it is durable on one node, before a quorum has it
-//   DELIVER_UNCOMMITTED the same for its delivery
-//   DELIVER_ERASED    a session sends an early delivery although the store has moved on
+//   ACK_UNCOMMITTED   an entry is applied, answered and delivered when it is durable on the leader alone
+//   TAIL_NOSYNC       a frame of the tail file is not synced
+//   TAIL_UNREAD       the tail file is not replayed
+//   PUBLISH_UNSYNCED  new entries are answered and delivered before the tail file has them
 //   APPLIED_SPLIT     the applied index is committed in another transaction than the effects
 //   FANOUT_HALF       inbox rows are committed in another transaction than their entry
 //   FIG8              an entry of an old term counts as committed when a majority holds it

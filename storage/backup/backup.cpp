@@ -312,7 +312,10 @@ result<backup_manifest> take_backup(const backup_options& options) {
     return fail(ec::configuration, "keys can only be included in an encrypted backup");
   if (auto whole = check_length_at_rest(options.data); !whole)
     return tl::make_unexpected(whole.error());
-  auto store = environment::open({.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by},
+  auto store = environment::open({.directory = options.data,
+                                  .read_only = true,
+                                  .encrypted_by = options.encrypted_by,
+                                  .ignores_tail = options.ignores_tail},
                                  all_tables());
   if (!store)
     return tl::make_unexpected(store.error());

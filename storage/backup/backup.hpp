@@ -40,6 +40,7 @@ struct backup_options {
   std::function<result<log_index>()> ask_commit_index = {};
   std::optional<wall_ms> time = {};  ///< by which the backup expires; nothing: that of the system clock
   bool has_cluster_secret = false;   ///< among `keys`
+  bool ignores_tail = false;         ///< for a stopped store whose tail file is lost
 
   backup_scope scope() const { return {with_files, keys != nullptr, has_cluster_secret}; }
 };

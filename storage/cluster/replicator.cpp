@@ -64,8 +64,8 @@ std::vector<outgoing_frame> replicator::state::frames_of(std::vector<outgoing_me
       auto& told = known[*node].commit_told;
       told = std::max(told, std::min(append->leader_commit, end));
     }
-    const bool commit_can_wait =
-      std::holds_alternative<raft::append_entries_result>(message.body) && desk.entries() == 0 && !store->has_demand();
+    const bool commit_can_wait = std::holds_alternative<raft::append_entries_result>(message.body) &&
+                                 desk.entries() == 0 && !options.has_clients() && store->has_only_plain_entries_left();
     out.push_back({std::move(*node), {self(), message.to, store->consensus().current_term(),
                                       peer::consensus{std::move(message.body), message.prev_chain, false, commit_can_wait}}});
   }
@@ -298,16 +298,17 @@ replicator_turn replicator::turn(steady_ms now, wall_ms wall, const early_frames
   early_handler hand_early;
   if (early)
     hand_early = [&](early_output ready) {
-      s.pass_on(ready.places, {}, now, out);
+      turn_result so_far;
+      so_far.answers = std::move(ready.answers);
+      so_far.appended = std::move(ready.places);
+      s.tell_proposers(so_far, now, out);
       for (auto& frame : s.frames_of(std::move(ready.messages)))
         out.frames.push_back(std::move(frame));
       s.nudge(out);
       if (!out.frames.empty())
         early(std::exchange(out.frames, {}));
-      for (auto& each : ready.answers)
-        (void)s.desk.store_answered(each.ticket, std::move(each.outcome), now);
-      if (answered && !ready.answers.empty())
-        answered(s.desk.take_answers());
+      if (answered)
+        answered(s.desk.take_answers(), ready.applied);
     };
   auto done = s.store->turn(now, wall, hand_early);
   if (!s.store->joining())
@@ -383,8 +384,7 @@ const compaction& replicator::compacting() const { return state_->store->compact
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
 std::uint32_t replicator::level() const { return state_->store->level(); }
-log_index replicator::promised() const { return state_->store->promised(); }
-void replicator::request_apply() { state_->store->request_apply(); }
+void replicator::close() { state_->store->close(); }
 proven_batches& replicator::proven() { return state_->store->proven(); }
 log_index replicator::checked_up_to() const { return state_->checked_up_to; }
 bool replicator::joining() const { return state_->store->joining(); }

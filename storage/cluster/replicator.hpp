@@ -38,6 +38,8 @@ struct replicator_options {
   desk_limits proposals;
   member_changes::limits changes;
   file_guard files{};
+  /// Whether a client is connected to this node. Otherwise it need not hear of each commit at once.
+  std::function<bool()> has_clients = [] { return true; };
   /// A member that lacks more entries gets the log in ranges. Above what a healthy member lacks under load.
   std::uint64_t ship_above_entries = 8'192;
   /// The highest level of a log that this node reads; lower only in tests, where it stands for an older release.
@@ -50,10 +52,10 @@ struct outgoing_frame {
   std::string to;  ///< node name; its link was up when this was made
   peer::frame what;
 };
-/// Takes frames that need not wait for this turn's commit: before those of replicator_turn, in order.
+/// Takes frames that need not wait for this turn's flush: before those of replicator_turn, in order.
 using early_frames = std::function<void(std::vector<outgoing_frame>)>;
-/// The same for answers: see replica_options::early_answers.
-using early_answers = std::function<void(std::vector<proposal_answer>)>;
+/// The same for answers. The effects of the entries up to `applied` are visible.
+using early_answers = std::function<void(std::vector<proposal_answer>, log_index applied)>;
 
 /// Something of a peer that is the shell's business: admin_request, admin_answer, secret_asked, secret. Its sender's link
 /// has been verified; whether it may ask is not judged here.
@@ -173,8 +175,7 @@ public:
   environment& store();
   log_index applied() const;
   std::uint32_t level() const; ///< of the applied state
-  log_index promised() const;  ///< see replica_store
-  void request_apply();        ///< likewise
+  void close();  ///< see replica_store
   /// For any thread: the batches that need no check, and the index up to which entries usually need none.
   proven_batches& proven();
   log_index checked_up_to() const;

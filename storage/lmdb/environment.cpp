@@ -18,7 +18,9 @@ environment::environment(std::unique_ptr<state> s) : state_{std::move(s)} {}
 environment::~environment() = default;
 
 result<std::unique_ptr<environment>> environment::open(const environment_options& options,
-                                                       std::span<const table_ref> tables) try {
+                                                       std::span<const table_ref> wanted) try {
+  std::vector<table_ref> tables{wanted.begin(), wanted.end()};
+  tables.push_back(tail_table);
   if (sodium_init() < 0)
     return fail(ec::internal, "cannot initialize libsodium");
   if (auto sound = check_tables(tables); !sound)
@@ -71,7 +73,11 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
   if (!opened)
     return tl::make_unexpected(opened.error());
   s->has_row_keys = s->keys.open(s->env.get());
-  return std::unique_ptr<environment>(new environment(std::move(s)));
+  for (const auto table : tables)
+    s->refs[table.slot] = table;
+  std::unique_ptr<environment> out{new environment(std::move(s))};
+  replay_tail(out->state_, true);
+  return out;
 } catch (const storage_failure& failure) {
   return tl::make_unexpected(failure.why());
 }
@@ -93,6 +99,7 @@ status environment::set_aside(const fs::path& directory, const std::string& name
     return made;
   if (::rename(data_file_of(directory).c_str(), data_file_of(aside).c_str()) != 0)
     return fail(ec::io, system_error("rename", directory / "data.mdb"));
+  fs::rename(tail_file_of(directory), tail_file_of(aside), failed);  // if there is one
   fs::remove(directory / "lock.mdb", failed);  // reader slots of processes that are gone
   if (auto synced = sync_path(data_file_of(aside).parent_path()); !synced)
     return synced;
@@ -126,8 +133,7 @@ std::shared_ptr<environment::state> environment::current() const {
   return state_;
 }
 
-read_txn environment::read() const {
-  auto now = current();
+read_txn environment::read_committed(const std::shared_ptr<state>& now) {
   auto* txn = now->take_idle();
   const auto begin = [&] { return txn != nullptr ? mdb_txn_renew(txn) : mdb_txn_begin(now->env.get(), nullptr, MDB_RDONLY, &txn); };
   int rc = begin();
@@ -138,7 +144,23 @@ read_txn environment::read() const {
     mdb_txn_abort(txn);
     give_up(rc, "begin to read");
   }
-  return read_txn{std::make_unique<read_txn::state>(std::move(now), txn, false)};
+  return read_txn{std::make_unique<read_txn::state>(now, txn, false)};
+}
+
+read_txn environment::read() const {
+  const auto now = current();
+  if (now->options.read_only)
+    replay_tail(now, false);
+  std::unique_lock hold{now->publishing};
+  auto changes = now->changes;
+  const auto version = now->version;
+  hold.unlock();
+  auto out = read_committed(now);
+  // A newer commit holds all of these changes. The version is then too low, which is_unchanged() allows.
+  if (changes && changes->base_commit() == mdb_txn_id(out.state_->live()))
+    out.state_->changes = std::move(changes);
+  out.state_->version = version;
+  return out;
 }
 
 write_txn environment::write() {
@@ -146,14 +168,13 @@ write_txn environment::write() {
     throw storage_failure(ec::internal, "opened read-only");
   if (state_->failed)
     throw storage_failure(ec::io, "an earlier write failed; this process may not write again");
-  clear_stale_readers();  // what a killed one has seen could not be used again
-  MDB_txn* txn = nullptr;
-  if (int rc = mdb_txn_begin(state_->env.get(), nullptr, 0, &txn); rc != 0) {
-    state_->failed = true;
-    give_up(rc, "begin to write");
-  }
-  state_->keys.begin();
-  return write_txn{std::make_unique<read_txn::state>(state_, txn, true)};
+  auto txn = has_tail() ? std::move(read_committed(state_).state_) : std::make_unique<read_txn::state>(state_, nullptr, false);
+  txn->version = state_->version + 1;
+  txn->changes = state_->changes;
+  txn->collects_in = state_->changes.get();
+  if (!has_tail())
+    txn->write_through();
+  return write_txn{std::move(txn)};
 }
 
 bool environment::is_unchanged(table_ref where, store_version version) const {
@@ -206,6 +227,7 @@ bool environment::has_ended_keys(bool unread) const {
 }
 
 void environment::destroy_ended_keys(write_txn& txn) {
+  txn.state_->write_through();
   const reading_map here;
   if (state_->has_row_keys)
     state_->keys.destroy(txn.state_->live(), oldest_seen(*this));
@@ -230,6 +252,8 @@ bool environment::adopt(std::unique_ptr<environment>& other) {
   if (!swapped)
     throw storage_failure(ec::io, swapped.error().context);
   other.reset();
+  std::error_code ignored;  // the new data file has everything, and does not refer to it
+  fs::remove(tail_file_of(state_->options.directory), ignored);
   taken->options.directory = state_->options.directory;
   taken->claim = std::exchange(state_->claim, {});
   taken->writer_lock = std::move(state_->writer_lock);

@@ -9,6 +9,9 @@
 // With a data key every value stands encrypted in the file, and its tag takes the place of the check: see storage/README.md,
 // "Encryption". What is read is decrypted into memory that belongs to the transaction.
 //
+// While the tail is open, a write transaction collects its rows in memory (overlay.hpp). It can then end with one flush
+// of the tail file, or with none. Transactions of every process see the same rows either way, once those are durable.
+//
 // Failures: opening returns a result. After that every failure throws storage_failure, and the process must stop:
 // after a failed fdatasync LMDB goes on as if nothing had happened, so nobody may commit again.
 
@@ -68,6 +71,7 @@ struct environment_options {
   /// For a store that has no replica to be rebuilt from. A row that fails its check is then reported here, from any thread, and
   /// its value is handed out as `damaged_value`. Null: such a row throws storage_failure.
   std::function<void(table_ref where, bytes_view key)> on_damaged_row = nullptr;
+  bool ignores_tail = false;              ///< with read_only: only what LMDB holds is read
 };
 
 /// It is recognised by its address, so no stored value can be taken for it.
@@ -90,7 +94,12 @@ struct store_reader {
 /// Names the state that a read transaction sees.
 struct store_version {
   std::uint64_t opening = 0;  ///< see read_txn::opening
-  std::uint64_t commit = 0;
+  std::uint64_t commit = 0;   ///< counts the write transactions since then
+};
+
+/// What the next LMDB commit has to write besides its own changes.
+struct commit_backlog {
+  std::size_t rows = 0, size_bytes = 0;
 };
 
 class environment;
@@ -152,7 +161,6 @@ public:
   row_cursor(const row_cursor&) = delete;
   std::optional<row> seek(bytes_view from);
   std::optional<row> next();
-  std::optional<row> previous();
 
 private:
   struct state;
@@ -167,7 +175,7 @@ void read_txn::scan(table_ref where, bytes_view from, Visit&& visit) const {
       return;
 }
 
-/// The only one at a time. Without commit() everything is undone by the destructor.
+/// The only one at a time. The destructor undoes everything, unless one of the three methods below has ended it.
 class write_txn : public read_txn {
 public:
   write_txn(write_txn&&) noexcept;
@@ -175,8 +183,13 @@ public:
   void put(table_ref where, bytes_view key, bytes_view value);
   /// Whether there was such a row.
   bool erase(table_ref where, bytes_view key);
-  /// Durable when it returns: data pages written and synced, then the meta page. Throws storage_failure.
+  /// Stores this and all earlier transactions in LMDB, with two flushes. Like the next two, it throws storage_failure.
   void commit();
+  /// Makes this and all earlier transactions durable with one flush. Commits if they do not fit into an open tail.
+  void sync();
+  /// Makes the changes visible in this process. They become durable with the next sync() or commit(), and a crash
+  /// before that loses them as a whole. Commits if the tail is closed or the transaction is large.
+  void publish();
   /// From now on every change is told to `observer` (null: nobody).
   void observe(write_observer* observer);
 
@@ -211,9 +224,19 @@ public:
   /// nothing has changed, and always is in a process that only reads. Begins no transaction.
   bool is_unchanged(table_ref where, store_version version) const;
   space measure() const;
-  /// How long commits took since it was opened: written and synced. For metrics; the writing thread alone.
+
+  /// The tail, for the thread that writes, between its transactions. It stays open across a crash, and open() replays it.
+  bool has_tail() const;
+  /// False: the disk has no space for it.
+  bool open_tail(std::uint64_t size_bytes);
+  /// Commits, and removes the file. The data file is then complete by itself.
+  void close_tail();
+  /// Nothing: LMDB has everything, and the tail holds nothing readable.
+  std::optional<commit_backlog> backlog() const;
+
+  /// How long syncs and commits took since it was opened: written and synced. For metrics; the writing thread alone.
   const latency_histogram& commit_times() const;
-  /// Drops reader slots of killed processes, as open() and write() do. Returns how many.
+  /// Drops reader slots of killed processes, as open() and commit() do. Returns how many.
   int clear_stale_readers() const;
   std::vector<store_reader> readers() const;
   /// Whether rows that are gone could still be read from free pages. `unread`: only those that no open transaction sees.
@@ -223,6 +246,7 @@ public:
   /// Told of the key of every row that is written or erased from now on; empty: nobody. For the thread that writes.
   void on_write(std::function<void(table_ref, bytes_view)> tell);
   /// The files of `other` take the place of these, between two write transactions. Open transactions and other processes read the old file to their end.
+  /// The tail is closed afterwards.
   /// Durable when it returns; a crash leaves one or the other. False: a process is just opening the store; try again. Throws storage_failure.
   bool adopt(std::unique_ptr<environment>& other);
 
@@ -235,14 +259,17 @@ private:
   struct state;
   explicit environment(std::unique_ptr<state> s);
   std::shared_ptr<state> current() const;
+  static read_txn read_committed(const std::shared_ptr<state>& of);
+  /// Reads the frames that are new to this process. Damage is reported only when `is_opening`.
+  static void replay_tail(const std::shared_ptr<state>& of, bool is_opening);
   mutable std::mutex adopting_;
   std::shared_ptr<state> state_;  // other threads than the writing one take current()
   std::jthread closing_;          // the last close of a large deleted file takes seconds
 };
 
 #ifdef SIGNET_TEST_HOOKS
-/// For the simulator: called in every commit of a write transaction of this thread, before and after LMDB's own. What it
-/// throws leaves commit(): thrown before, nothing of the transaction is stored; thrown after, all of it is. Null: nobody.
+/// For the simulator: called before and after a write transaction of this thread becomes durable. What it
+/// throws leaves commit() or sync(): thrown before, nothing of the transaction is stored; thrown after, all of it is. Null: nobody.
 enum class commit_moment : std::uint8_t { before, after };
 using commit_hook = void (*)(commit_moment when, const std::filesystem::path& directory);
 void set_commit_hook(commit_hook hook);

@@ -7,6 +7,7 @@
 #include "storage/lmdb/packing.hpp"
 #include "storage/lmdb/row_checks.hpp"
 #include "storage/lmdb/row_keys.hpp"
+#include "storage/lmdb/tail_file.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -74,13 +75,34 @@ struct environment::state {
   env_ptr env;
   descriptor writer_lock;
   handles tables{};
-  /// The newest commit that writes to each table. It is noted before that commit, so no reader sees the rows first.
+  std::array<table_ref, std::tuple_size_v<handles>> refs{}; ///< by slot
+  /// The newest version that writes to each table. It is noted before any reader can see the rows.
   std::array<std::atomic<std::uint64_t>, std::tuple_size_v<handles>> written_in{};
   row_keys keys;
   bool has_row_keys = false;
   std::function<void(table_ref, bytes_view)> on_write;
   latency_histogram commits{latency_bounds};
   std::atomic<bool> failed = false; // a write or commit went wrong: nobody may write again
+
+  std::optional<tail_file> tail;
+  std::mutex replaying; // the threads of a process that only reads take turns as the overlay's writer
+  std::optional<std::size_t> replayed_commit;
+
+  // What a new read transaction sees. The writer needs the lock only to change it.
+  std::mutex publishing;
+  std::shared_ptr<overlay> changes; ///< null: the tail is closed
+  std::uint64_t version = 1;
+
+  void publish(std::shared_ptr<overlay> next) {
+    const std::scoped_lock hold{publishing};
+    changes.swap(next);
+    ++version;
+  }
+  std::size_t last_commit() const {
+    MDB_envinfo about{};
+    must(mdb_env_info(env.get(), &about), "find the last commit");
+    return about.me_last_txnid;
+  }
 
   // Reset read transactions that keep their reader slot: to renew one costs a tenth of beginning one.
   std::mutex idle_guard;
@@ -149,7 +171,11 @@ struct split_commit {
 struct read_txn::state {
   std::shared_ptr<environment::state> owner;
   MDB_txn* txn;
-  bool writes;
+  bool writes; ///< `txn` does. Otherwise a write transaction collects its rows in the owner's overlay.
+  std::shared_ptr<const overlay> changes; ///< that follow `txn`; may be null
+  std::uint64_t version = 0;
+  overlay* collects_in = nullptr; ///< until the write transaction has ended
+  std::size_t collected_bytes = 0;
   write_observer* observer = nullptr;
 #ifdef SIGNET_TEST_HOOKS
   split_commit split;
@@ -162,12 +188,41 @@ struct read_txn::state {
       : owner{std::move(owner_)}, txn{txn_}, writes{writes_} {}
   state(const state&) = delete;
   ~state() {
+    if (collects_in != nullptr)
+      collects_in->undo();
+    end_lmdb_txn();
+  }
+  void end_lmdb_txn() {
     if (txn == nullptr)
       return;
     if (writes)
-      mdb_txn_abort(txn);
+      mdb_txn_abort(std::exchange(txn, nullptr));
     else
-      owner->give_back(txn);
+      owner->give_back(std::exchange(txn, nullptr));
+  }
+
+  // writing.cpp
+  /// Continues in a write transaction of LMDB, which first gets the rows of the overlay.
+  void write_through();
+  bool collect(const overlay::change& what);
+  void store_row(table_ref where, bytes_view key_, bytes_view value);
+  bool remove_row(table_ref where, bytes_view key_);
+  void commit(bool renews_tail_key);
+  void publish();
+
+  /// Null: LMDB has the whole table.
+  const overlay* changes_of(table_ref where) const {
+    return changes && changes->touches(where) ? changes.get() : nullptr;
+  }
+  /// Whether LMDB has the row, even if it is damaged.
+  bool is_stored(table_ref where, bytes_view key_) const {
+    const reading_map here;
+    auto name = to_val(key_);
+    MDB_val stored{};
+    const int rc = mdb_get(live(), handle(where), &name, &stored);
+    if (rc != MDB_SUCCESS && rc != MDB_NOTFOUND)
+      give_up(rc, "read " + about(where, key_));
+    return rc == MDB_SUCCESS;
   }
 
   MDB_txn* live() const {
@@ -185,8 +240,9 @@ struct read_txn::state {
 
   bool is_wrapped(table_ref where) const { return where.perishable && owner->has_row_keys; }
   void announce(const read_txn& in, table_ref where, bytes_view key_, std::optional<bytes_view> to) const {
-    if (const auto commit = mdb_txn_id(live()); owner->written_in[where.slot] != commit)
-      owner->written_in[where.slot] = commit;
+    (void)live();
+    if (owner->written_in[where.slot] != version)
+      owner->written_in[where.slot] = version;
     if (observer != nullptr)
       observer->changes(in, where, key_, to);
     if (owner->on_write)

@@ -55,6 +55,11 @@ std::filesystem::path data_file_of(const std::filesystem::path& directory) {
   return out;
 }
 
+std::filesystem::path tail_file_of(const std::filesystem::path& directory) {
+  auto file = data_file_of(directory);
+  return file == directory / "data.mdb" ? directory / "tail" : file.concat(".tail");
+}
+
 status make_store_directory(const std::filesystem::path& second, const std::filesystem::path& directory) {
   if (::mkdir(second.c_str(), 0700) != 0 && errno != EEXIST)
     return io_failure("create " + second.string());
@@ -69,6 +74,7 @@ status make_store_directory(const std::filesystem::path& second, const std::file
 void remove_store_directory(const std::filesystem::path& second) {
   std::error_code ignored;
   std::filesystem::remove(data_file_of(second), ignored);
+  std::filesystem::remove(tail_file_of(second), ignored);
   std::filesystem::remove_all(second, ignored);
 }
 

@@ -14,6 +14,8 @@ std::uint64_t ample_map_bytes(const std::filesystem::path& directory);
 
 /// Where the data file of this directory is, or will be: data.mdb may be a symbolic link to another disk.
 std::filesystem::path data_file_of(const std::filesystem::path& directory);
+/// It is on the disk of the data file: DIRECTORY/tail, or TARGET.tail if data.mdb is a link to TARGET.
+std::filesystem::path tail_file_of(const std::filesystem::path& directory);
 /// Makes the directory `second`, for a store that is to replace that of `directory` or was replaced by it. Its data
 /// file is on the same disk. io.
 status make_store_directory(const std::filesystem::path& second, const std::filesystem::path& directory);

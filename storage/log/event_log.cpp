@@ -23,6 +23,15 @@ stored_record with_hash(log_index index, const log_record& record) {
   return {index, record, record_hash(index, record)};
 }
 
+log_record row_of(const digest& previous, const new_record& record) {
+  log_record row;
+  row.term = record.term;
+  row.type = record.type;
+  row.previous = previous;
+  row.payload = record.payload;
+  return row;
+}
+
 constexpr log_index before(log_index index) { return log_index{value(index) - 1}; }
 
 void must_name(const stored_record& earlier, log_index index, const log_record& later) {
@@ -48,18 +57,21 @@ std::optional<log_index> find_first(const read_txn& txn, log_index from) {
   return index_of(*found);
 }
 
-head append(write_txn& txn, const head& at_head, const new_record& record) {
+head extend(const head& at_head, const new_record& record) {
   if (record.term < at_head.term)
     throw storage_failure(ec::internal, "term " + to_string(record.term) + " was to follow term " +
                                           to_string(at_head.term) + " at " + at(next(at_head.index)));
-  log_record row;
-  row.term = record.term;
-  row.type = record.type;
-  row.previous = at_head.hash;
-  row.payload = record.payload;
-  auto index = next(at_head.index);
-  head out{index, record.term, record_hash(index, row)};
-  put<log>(txn, {index}, row);
+  const auto index = next(at_head.index);
+  return {index, record.term, record_hash(index, row_of(at_head.hash, record))};
+}
+
+void write(write_txn& txn, log_index index, const digest& previous, const new_record& record) {
+  put<log>(txn, {index}, row_of(previous, record));
+}
+
+head append(write_txn& txn, const head& at_head, const new_record& record) {
+  const auto out = extend(at_head, record);
+  write(txn, out.index, at_head.hash, record);
   return out;
 }
 

@@ -45,6 +45,10 @@ struct new_record {
   std::uint8_t type = 0;
   bytes_view payload;
 };
+/// The head that append() would return.
+head extend(const head& at, const new_record& record);
+/// Writes a record for which extend() has returned `index`, and whose predecessor has the hash `previous`.
+void write(write_txn& txn, log_index index, const digest& previous, const new_record& record);
 /// Appends behind `at`, which must be the head; returns the new one. Terms never go back. Durable with the transaction.
 head append(write_txn& txn, const head& at, const new_record& record);
 head append(write_txn& txn, head at, std::span<const new_record> records);

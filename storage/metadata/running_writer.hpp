@@ -14,7 +14,8 @@ bool is_node_running(const std::filesystem::path& data);
 bool await_applied(const environment& store, const std::filesystem::path& data, log_index index,
                    std::chrono::milliseconds timeout);
 
-/// A running node acknowledges a message shortly before it applies it. This waits until it has applied what its log
+/// Other processes see the effects of a message only after the node's next flush, at most 250 ms later.
+/// This waits until it has applied what its log
 /// holds now. It returns false after two seconds, because a node without a quorum never applies the end of its log.
 bool await_acknowledged(const environment& store, const std::filesystem::path& data);
 

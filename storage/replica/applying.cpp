@@ -16,25 +16,35 @@ constexpr std::uint64_t replayed_per_transaction_max = 4'096;
 constexpr std::size_t results_remembered_max = 4'096;
 constexpr std::size_t state_hashes_remembered_max = 16'384;
 
+/// Other effects are committed before anybody sees them. They are rare, and they change the store's format, remove
+/// files, start the destruction of keys, or are reported to other nodes as done.
+bool is_everyday_entry(entry_kind kind) {
+  switch (kind) {
+    case entry_kind::batch_accepted:
+    case entry_kind::bot_committed:
+    case entry_kind::cursors_advanced:
+    case entry_kind::tree_head_signed:
+    case entry_kind::session_opened:
+    case entry_kind::session_renewed:
+    case entry_kind::sessions_closed:
+    case entry_kind::inbox_taken:
+    case entry_kind::security_events:
+    case entry_kind::account_saved: return true;
+    default: return false;
+  }
+}
+
 } // namespace
 
 log_index replica_store::state::apply_target() const {
-  if (core->role() == raft::role::leader && core->sole_voter())
+  if (core->role() == raft::role::leader && (core->sole_voter() || (SIGNET_BUG("ACK_UNCOMMITTED") && !fresh_first)))
     return head.index;
   return std::min(core->commit_index(), head.index);
 }
 
 void replica_store::state::apply_up_to(write_txn& to, log_index target) {
-  const bool offers = may_offer(target);
-  new_positions positions;
-  for (std::uint64_t i = 0; i < replayed_per_transaction_max && applied.index < target; ++i) {
-    if (offers)
-      note_inboxes(to, next(applied.index), positions);
+  for (std::uint64_t i = 0; i < replayed_per_transaction_max && applied.index < target; ++i)
     apply_next(to);
-  }
-  if (!early_answers.empty())
-    hand_out_early();
-  offer(to, applied.index, positions);
 }
 
 void replica_store::state::apply_next(write_txn& to) {
@@ -43,7 +53,7 @@ void replica_store::state::apply_next(write_txn& to) {
   auto index = next(applied.index);
   raft::entry copied;
   const raft::entry* e = nullptr;
-  if (const auto* kept = tail.find(index)) {
+  if (const auto* kept = unapplied.find(index)) {
     e = &kept->entry;
   } else {
     // Applying writes, and a write may move what the map shows.
@@ -70,6 +80,7 @@ void replica_store::state::apply_next(write_txn& to) {
     if (e->type == entry_type::change)
       put_members(to, index, e->payload);
   }
+  must_commit = must_commit || !is_everyday_entry(outcome.kind);
   applied.index = index;
   const bool begins_term = std::exchange(applied_term, e->term) < e->term;
   state_hashes.emplace_back(index, apply.state_hash());
@@ -80,8 +91,6 @@ void replica_store::state::apply_next(write_txn& to) {
     const auto& proposal = each->second;
     if (proposal.term != e->term && !SIGNET_BUG("ANSWER_BY_INDEX"))
       answer(proposal.ticket, proposal.size_bytes, fail(ec::not_leader, "another entry was committed at its index"));
-    else if (may_answer_early(index, outcome))
-      answer_early(index, proposal, outcome);
     else
       answer(proposal.ticket, proposal.size_bytes, outcome);
   }

@@ -49,7 +49,9 @@ std::uint64_t above(std::uint64_t free, std::uint64_t kept) { return free > kept
 
 const space& replica_store::state::measured() {
   if (!free_space) {
-    free_space = options.measure ? options.measure() : env->measure();
+    free_space = measure();
+    free_space->disk_free_bytes = above(free_space->disk_free_bytes, backlog_bytes());
+    free_space->map_used_bytes += backlog_bytes();
     taken_bytes = 0;
   }
   return *free_space;

@@ -30,7 +30,7 @@ void replica_store::state::do_maintenance(steady_ms now) {
     return;
   bool moved = continue_digest();
   if (cleanup && !disk_low(true)) { // a compaction would only copy what is about to go
-    moved = true;
+    moved = must_commit = true;
     if (!cleanup->step(writing(), options.maintenance_bytes / bytes_of_a_deletion))
       cleanup.reset();
   } else {

@@ -74,7 +74,7 @@ void replica_store::state::stage_append(const read_txn& from, raft::server_id to
 }
 
 raft::entry replica_store::state::entry_at(const read_txn& from, log_index index) {
-  if (const auto* kept = tail.find(index))
+  if (const auto* kept = unapplied.find(index))
     return kept->entry;
   const auto found = event_log::find(from, index);
   if (!found)
@@ -87,6 +87,8 @@ digest replica_store::state::chain_at(const read_txn& from, log_index index) con
     return head.hash;
   if (index == log_index{} || index > head.index)
     return {};
+  if (const auto* behind = unapplied.find(next(index)))
+    return behind->previous;
   if (const auto behind = event_log::find(from, next(index)))
     return behind->previous;
   const auto own = event_log::find(from, index);

@@ -7,8 +7,8 @@
 #include "storage/snapshot/cleanup.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/replica/log_tail.hpp"
 #include "storage/replica/store.hpp"
+#include "storage/replica/unapplied_entries.hpp"
 #include "storage/compaction/rewriting.hpp"
 #include "storage/views/level.hpp"
 
@@ -43,23 +43,19 @@ struct replica_store::state {
   std::optional<level_ahead> rises;
   bool first_entries_sent = false;  ///< in this leadership
 
-  log_tail tail;
-  /// The open transaction of this turn, and the first entry appended in it.
+  unapplied_entries unapplied;
+  /// The open transaction of this turn, and whether it must end with an LMDB commit.
   std::optional<write_txn> txn;
-  std::optional<log_index> fresh_first;
-  bool is_durable_here(log_index index) const { return !fresh_first || index < *fresh_first; }
+  bool must_commit = false;
+  /// The first entry that is not durable, and the first one that is not even in the transaction.
+  std::optional<log_index> fresh_first, unwritten_first;
   raft::write_number written{};
-  /// Held back until the commit.
+  /// Held back until the transaction has ended.
   std::vector<proposal_answer> staged_answers;
   std::vector<outgoing_message> staged_messages;
   bool hard_state_pending = false;  ///< the open transaction holds a term or vote that no message may leave before
-  std::vector<proposal_answer> early_answers;  ///< not held back
   early_handler hand_early;         ///< of this turn
-  log_index promised{};             ///< see replica_store::promised
   std::vector<appended_proposal> early_places;  ///< of the proposals of peers
-  log_index offered{};              ///< local readers have been offered their messages up to here
-  std::optional<steady_ms> delayed_since;  ///< committed entries wait to be applied
-  bool is_apply_requested = false;  ///< for the next turn
   /// Only with the bugs ACK_EARLY and ELECT_UNPERSISTED: a transaction that is committed too late.
   std::optional<write_txn> late;
 
@@ -72,7 +68,6 @@ struct replica_store::state {
     proposal_ticket ticket{};
     signet::term term{};
     std::size_t size_bytes = 0;
-    proposer from = proposer::local;
   };
   std::deque<queued_proposal> queue;
   std::multimap<log_index, waiting_proposal> waiting;
@@ -96,19 +91,18 @@ struct replica_store::state {
   std::optional<space> free_space;  ///< measured since the last turn
   std::uint64_t taken_bytes = 0;    ///< what entries of peers may take of it
   std::uint64_t missing_bytes = 0;  ///< so much would have to be free for the next entry of a peer; 0: it has room
-  steady_ms keys_looked_at{};
   majority_free_space majority;
 
   /// A failure of the disk, or of this program: see replica_store.hpp.
   [[noreturn]] static void stop(ec code, std::string why) { throw storage_failure(code, std::move(why)); }
 
-  // -- a turn (turn.cpp): rows into the open transaction, everything else held back until its commit -------------------
+  // -- a turn (turn.cpp): rows into the open transaction, everything else held back until its end ----------------------
   write_txn& writing();
   void absorb(result<raft::update> stepped, turn_result& out);
   void append(raft::update::append added);
-  void truncate(write_txn& to, log_index from);
+  void write_entries();
+  void truncate(log_index from);
   void note_level(log_index index, raft::entry_type type, bytes_view payload);
-  void destroy_ended_keys(steady_ms now);
   void take_messages(steady_ms now, turn_result& out);
 #ifdef SIGNET_TEST_HOOKS
   /// Known bug: a range of the log that comes in replaces whatever stands behind it, too.
@@ -118,11 +112,26 @@ struct replica_store::state {
   /// With the time, which is what the clock says and no more: an entry that is never committed must leave nothing behind.
   bytes stamped(bytes entry, wall_ms wall);
   void finish(steady_ms now, turn_result& out);
+  bool answers_before_flush(log_index target) const;
+  void publish_effects(log_index target, turn_result& out);
+  void flush(log_index target, steady_ms now, turn_result& out);
+  void end_transaction(log_index applied_before, bool must_sync, turn_result& out);
   void hand_out_early();
   /// Only with no transaction open: everything staged is durable.
   void hand_out(turn_result& out);
   /// Its results are part of the next turn's.
   status step_between_turns(result<raft::update> stepped, steady_ms now);
+
+  // -- the tail and the periodic commit (committing.cpp) ----------------------------------------------------------------
+  std::optional<steady_ms> commit_due;  ///< nothing: LMDB has everything
+  steady_ms keys_looked_at{}, tail_due{};
+  /// What the rows in memory may take on the disk.
+  std::uint64_t backlog_bytes() const;
+  bool has_space_to_commit() const;
+  /// These three are called with no transaction open.
+  void open_tail(steady_ms now, turn_result& out);
+  void commit_if_due(steady_ms now, turn_result& out);
+  bool must_destroy_keys(steady_ms now);
 
   // -- the first entries of a leadership (first_entries.cpp) ------------------------------------------------------------
   std::uint32_t level_in_log() const { return std::max(level, rises ? rises->level : level_first); }
@@ -149,7 +158,8 @@ struct replica_store::state {
   bool compact_on();
 
   // -- free space (free_space.cpp) --------------------------------------------------------------------------------------
-  /// Measured once a turn at most.
+  space measure() const { return options.measure ? options.measure() : env->measure(); }
+  /// Measured once a turn at most, less what the next commit needs.
   const space& measured();
   /// What is free above one of so many parts of the reserve, on the disk and in the map.
   std::uint64_t free_above(std::uint64_t parts);
@@ -177,34 +187,9 @@ struct replica_store::state {
   /// A sole voter's entries are committed by the very transaction that makes them durable.
   log_index apply_target() const;
   void apply_next(write_txn& to);
-  /// As far as one transaction may go. Early answers and deliveries leave at its end.
+  /// As far as one transaction may go.
   void apply_up_to(write_txn& to, log_index target);
   void answer(proposal_ticket ticket, std::size_t size_bytes, result<entry_result> outcome);
-
-  // -- answers before the commit that applies (early_answers.cpp) --------------------------------------------------------
-  bool may_answer_early(log_index index, const entry_result& outcome) const;
-  void answer_early(log_index index, const waiting_proposal& proposal, const entry_result& outcome);
-  /// The first new position in the inbox of each local reader.
-  using new_positions = std::map<permalink, inbox_position>;
-  bool may_offer(log_index target);
-  void note_inboxes(const read_txn& before, log_index index, new_positions& out);
-  void offer(const read_txn& effects, log_index index, const new_positions& positions);
-  /// Serves proposers and readers from a transaction that is aborted. False: a proposer needs the entries applied.
-  bool run_trial(log_index target);
-  bool answer_from_trial(signet::term of_entry, const entry_result& outcome);
-
-  // -- when to apply (delayed_apply.cpp) --------------------------------------------------------------------------------
-  /// What somebody on this node waits for: nothing, results that a trial can give, or rows in the store.
-  enum class demand : std::uint8_t { none, results, store };
-  demand demand_up_to(log_index target);
-  /// Whether the entries up to `target` stay unapplied in this turn. If so, their proposers and readers have been served.
-  bool delays_apply(steady_ms now, log_index target);
-  bool has_plain_tail() const;
-  /// These four require has_plain_tail().
-  bool is_small(log_index target);
-  const std::vector<permalink>& recipients_at(log_index index);
-  demand demand_of_proposers(log_index target);
-  demand demand_of_recipients(log_index target);
 
   // -- opening (opening.cpp) --------------------------------------------------------------------------------------------
   /// Nothing: a joining store, which takes no part in consensus yet.

@@ -109,11 +109,9 @@ void replica_store::receive(raft::incoming message, bool is_commit_notice) {
     state_->inbox.push_back({std::move(message), is_commit_notice});
 }
 
-void replica_store::request_apply() { state_->is_apply_requested = true; }
-
-bool replica_store::has_demand() const {
-  auto& s = *state_;
-  return s.applied.index < s.head.index && s.demand_up_to(s.head.index) != state::demand::none;
+bool replica_store::has_only_plain_entries_left() const {
+  const auto& s = *state_;
+  return s.waiting.empty() && (s.applied.index == s.head.index || s.unapplied.is_plain_from(next(s.applied.index)));
 }
 
 turn_result replica_store::turn(steady_ms now, wall_ms wall, early_handler early) {
@@ -126,7 +124,6 @@ turn_result replica_store::turn(steady_ms now, wall_ms wall, early_handler early
   }
   s.hand_early = std::move(early);
   s.do_maintenance(now);
-  s.destroy_ended_keys(now);
   s.take_messages(now, out);
   if (s.core->next_timeout() <= now)
     s.absorb(s.core->timeout(now), out);
@@ -143,7 +140,7 @@ steady_ms replica_store::next_timeout() const {
   if (!s.core)
     return never;
   const auto maintenance = s.has_maintenance() ? s.maintenance_due.value_or(steady_ms{}) : never;
-  return std::min({s.core->next_timeout(), maintenance, s.delayed_since ? *s.delayed_since + apply_delay_ms : never});
+  return std::min({s.core->next_timeout(), maintenance, s.commit_due.value_or(never)});
 }
 bool replica_store::work_queued() const {
   return !state_->queue.empty() || !state_->inbox.empty() || !state_->carried.answers.empty() || (state_->core && state_->has_maintenance() && !state_->maintenance_due);
@@ -151,7 +148,6 @@ bool replica_store::work_queued() const {
 proven_batches& replica_store::proven() { return state_->proven; }
 environment& replica_store::store() { return *state_->env; }
 log_index replica_store::applied() const { return state_->applied.index; }
-log_index replica_store::promised() const { return state_->promised; }
 bool replica_store::joining() const { return !state_->core.has_value(); }
 peer::store_id replica_store::name_of_store() const { return state_->store_name; }
 std::uint32_t replica_store::level() const { return state_->level; }
@@ -172,9 +168,11 @@ std::optional<replica_store::record_in_log> replica_store::find_record(log_index
   const auto& head = state_->head;
   if (index > head.index)
     return std::nullopt;
-  if (index == head.index && index != log_index{} && !state_->txn)
+  if (index == head.index && index != log_index{})
     return record_in_log{head.term, head.hash};
   auto from = state_->env->read();
+  if (const auto* kept = state_->unapplied.find(index))
+    return record_in_log{kept->entry.term, state_->chain_at(from, index)};
   auto found = event_log::find(from, index);
   if (!found)
     return std::nullopt;

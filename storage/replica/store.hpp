@@ -4,15 +4,14 @@
 //
 // The problem: an entry must be durable, committed, applied and answered in this order, one disk sync must carry many
 // entries, and a kill at any moment must lose nothing that was answered.
-// The idea: proposals and peer messages queue up; turn() feeds them to the core and puts everything that comes out of it
-// (new entries, term and vote, effects of what is committed, applied index) into ONE transaction. Answers and messages
-// are returned after its commit.
-// Invariants: an answer is given only for an entry that is durable here and on a majority; the applied index in the
-// store is never above the last log record; entry times never decrease. The effects of an answered entry are visible,
-// except that replica_options::early_answers lets the answer to an accepted batch come first.
+// The idea: proposals and peer messages queue up; turn() feeds them to the core, and makes the new entries, term and
+// vote durable with ONE flush of the tail file. The effects of committed entries are published without a flush, because
+// a restart can apply those entries again. LMDB gets all rows in a periodic commit.
+// Invariants: an answer is given only for an entry that is durable here and on a majority, and whose effects are visible;
+// the applied index in the store is never above the last log record; entry times never decrease.
 //
-// A cluster of one commits an entry by making it durable here, so its effects go into the same transaction: one sync a
-// turn. With several voters an entry is applied in a later turn, when a majority has it.
+// A cluster of one commits an entry by making it durable here, so its effects go into the same transaction. With several
+// voters an entry is applied in a later turn, when a majority has it.
 //
 // Failures: open() and found() return them. After that every failure of the disk, and a core that says stop, is thrown as
 // storage_failure: the process must exit (71); a restart recovers from what is durable. Belongs to one thread.
@@ -26,7 +25,7 @@
 #include "storage/peer/log_shipper.hpp"
 #include "storage/raft/core.hpp"
 #include "storage/apply/apply.hpp"
-#include "storage/replica/local_readers.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/member_orders.hpp"
 
 #include <functional>
@@ -40,9 +39,6 @@ struct founding {
   cluster_id cluster;
   raft::configuration members;
 };
-
-/// The longest time for which a committed entry stays unapplied while nobody on this node waits for it.
-inline constexpr std::uint64_t apply_delay_ms = 30;
 
 /// What a new leader appends before any proposal, if its log lacks it.
 struct first_entry_rules {
@@ -76,11 +72,11 @@ struct replica_options {
   std::size_t append_bytes_max = peer::payload_bytes_max;
   /// Payloads that consensus sends to one member at once. A member that lacks more gets the log in ranges.
   std::size_t window_bytes_max = 12U << 20;
-  /// With several voters, answer an accepted batch as soon as it is committed, and apply it only on demand or with
-  /// a later append (decisions 0036 and 0047). The caller must make its clients' reads wait for `promised`.
-  bool early_answers = false;
-  /// With early_answers, these are offered their messages at the same time. May be null.
-  std::shared_ptr<local_readers> readers = nullptr;
+  /// The size of the tail file, which is opened at that feature level. 0: every transaction is an LMDB commit.
+  std::uint64_t tail_bytes = 0;
+  std::uint32_t tail_level = level_of_tail;
+  /// The longest time for which rows wait for their LMDB commit.
+  std::uint64_t commit_every_ms = 250;
   /// Proposals are refused with ec::disk_full while less than the larger of both is free; those from the reserve are
   /// refused below a sixteenth of it.
   std::uint64_t reserve_bytes = 256ULL << 20;
@@ -98,7 +94,7 @@ environment_options environment_options_of(const replica_options& from);
 /// Names a proposal until it is answered: 1, 2, 3… in this process.
 enum class proposal_ticket : std::uint64_t {};
 
-/// A peer learns only where its proposal stands, so it does not wait until the entry is applied here.
+/// A peer learns only where its proposal stands, and is told so before the flush.
 enum class proposer : std::uint8_t { local, peer };
 
 struct proposal_answer {
@@ -122,16 +118,17 @@ struct outgoing_message {
   raft::message body;
   digest prev_chain;
 };
-/// What need not wait for this turn's commit. It comes before the messages and answers of turn_result.
+/// What need not wait for this turn's flush. It comes before the messages and answers of turn_result.
 struct early_output {
   std::vector<outgoing_message> messages;
   std::vector<proposal_answer> answers;
   std::vector<appended_proposal> places;  ///< of the proposals of peers
+  log_index applied{};
 };
 /// Called whenever the term and vote are durable and slow work is about to begin, even if there is no output.
 using early_handler = std::function<void(early_output)>;
 
-/// How far the log and the state go; all of it is durable.
+/// How far the log and the state go. The log is durable, and a crash may set the applied index back.
 struct log_end {
   log_index last{};
   signet::term last_term{};
@@ -142,7 +139,7 @@ struct log_end {
 
 struct turn_result {
   std::vector<proposal_answer> answers;   ///< in the order of their log indexes
-  log_index applied{};                    ///< everything up to here is durable and visible to readers
+  log_index applied{};                    ///< the entries up to here are durable, and their effects are visible
   bool advanced = false;                  ///< `applied` has moved: wake the fan-out
   std::vector<appended_proposal> appended;  ///< in this turn
   std::vector<outgoing_message> messages;   ///< for peers
@@ -151,7 +148,7 @@ struct turn_result {
   /// this node only listens.
   std::optional<raft::snapshot_meta> far_behind;
   bool role_changed = false;
-  std::size_t commits = 0;                ///< transactions, each one sync
+  std::size_t commits = 0;                ///< transactions that were flushed
   bool more = false;                      ///< proposals are still queued: take another turn at once
 };
 
@@ -209,7 +206,10 @@ public:
   /// not_found (no store; found() it), locked, wrong_format, configuration (another cluster, another node), corrupt, io.
   static result<std::unique_ptr<replica_store>> open(replica_options options, steady_ms now, wall_ms wall);
 
+  /// Like a crash, it leaves the tail open.
   ~replica_store();
+  /// For a clean stop: commits and removes the tail, if the disk has space for that.
+  void close();
 
   /// Queues a serialised LogEntry (messages/entries/entries.hpp); the next turns take it. Its timeMs is set here.
   /// overloaded, disk_full, malformed, wrong_format (its kind is above the level of the log): nothing was queued. `from_reserve`: cursor advances, closings, security events,
@@ -226,10 +226,8 @@ public:
   void remember_results(bool on);
   /// Queues what a peer sent. A joining store drops it. See peer::consensus for `is_commit_notice`.
   void receive(raft::incoming message, bool is_commit_notice = false);
-  /// The next turn applies everything that is committed.
-  void request_apply();
-  /// Whether somebody on this node waits for an entry that is not applied yet.
-  bool has_demand() const;
+  /// Whether only clients that read their inboxes could be waiting for the entries that are not applied yet.
+  bool has_only_plain_entries_left() const;
 
   /// One turn. `now` for elections, `wall` for entry times. Call it when something is queued and at next_timeout().
   turn_result turn(steady_ms now, wall_ms wall, early_handler early = nullptr);
@@ -239,8 +237,6 @@ public:
   /// For readers of any thread. No write transaction but through turn().
   environment& store();
   log_index applied() const;
-  /// The newest committed entry that was answered, offered or delayed before its effects were visible.
-  log_index promised() const;
   replica_status picture() const;
   log_end end_of_log() const;
   struct record_in_log {
@@ -258,7 +254,7 @@ public:
   void note_majority(majority_free_space what);
   /// Members to whom the log is shipped: what consensus sends them carries no entries, which would only arrive twice.
   void ship_to(std::vector<raft::server_id> members);
-  /// Whatever else shall be durable with the next transaction; called in each, just before its commit.
+  /// Whatever else shall be written with the next transaction; called in each, just before its end.
   void with_commits(std::function<void(write_txn&)> also);
   peer::store_id name_of_store() const;
   /// Of the applied state: see storage/views/level.hpp.

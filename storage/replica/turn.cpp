@@ -11,7 +11,7 @@ using raft::entry_type;
 
 namespace {
 
-constexpr std::size_t tail_bytes_max = 4U << 20;
+constexpr std::size_t unapplied_bytes_max = 4U << 20;
 constexpr std::size_t messages_per_turn_max = 256;
 
 event_log::new_record record_of(const raft::entry& e) {
@@ -70,25 +70,35 @@ void replica_store::state::absorb(result<raft::update> stepped, turn_result& out
 }
 
 void replica_store::state::append(raft::update::append added) {
-  auto& to = writing();
   if (added.first <= head.index)
-    truncate(to, SIGNET_BUG("TRUNC_COMMITTED") ? std::min(added.first, core->commit_index()) : added.first);
+    truncate(SIGNET_BUG("TRUNC_COMMITTED") ? std::min(added.first, core->commit_index()) : added.first);
   if (added.first != next(head.index))
     stop(ec::internal, "entries from " + to_string(added.first) + " behind index " + to_string(head.index));
   fresh_first = std::min(added.first, fresh_first.value_or(added.first));
+  unwritten_first = unwritten_first.value_or(added.first);
   for (auto& e : added.entries) {
-    head = event_log::append(to, head, record_of(e));
+    const auto previous = std::exchange(head, event_log::extend(head, record_of(e))).hash;
     note_level(head.index, e.type, e.payload);
-    tail.append(head.index, std::move(e));
+    unapplied.append(head.index, {std::move(e), previous});
   }
 }
 
-void replica_store::state::truncate(write_txn& to, log_index from) {
+void replica_store::state::write_entries() {
+  auto& to = writing();
+  for (auto index = unwritten_first.value_or(next(head.index)); index <= head.index; index = next(index)) {
+    const auto& [entry, previous] = *unapplied.find(index);
+    event_log::write(to, index, previous, record_of(entry));
+  }
+  unwritten_first.reset();
+}
+
+void replica_store::state::truncate(log_index from) {
+  write_entries();
   SIGNET_FAILPOINT("truncate_before");
-  head = event_log::truncate(to, from);
+  head = event_log::truncate(*txn, from);
   if (rises && rises->index >= from)
     rises.reset();
-  tail.truncate(from);
+  unapplied.truncate(from);
   SIGNET_FAILPOINT("truncate_after");
 }
 
@@ -99,16 +109,6 @@ void replica_store::state::note_level(log_index index, entry_type type, bytes_vi
   if (const auto content = read_entry(copy.view()))
     if (const auto* raised = std::get_if<level_content>(&content->what))
       rises = level_ahead{index, raised->level};
-}
-
-/// With the commit of this turn. A crash before it: they are still listed, and are overwritten again.
-void replica_store::state::destroy_ended_keys(steady_ms now) {
-  constexpr std::uint64_t look_every_ms = 1'000;
-  if (value(now) < value(keys_looked_at) + look_every_ms)
-    return;
-  keys_looked_at = now;
-  if (env->has_ended_keys(true) && !disk_low(true))
-    env->destroy_ended_keys(writing());
 }
 
 void replica_store::state::take_messages(steady_ms now, turn_result& out) {
@@ -134,11 +134,7 @@ void replica_store::state::ship_over_newer(const raft::incoming& message) {
   if (range == nullptr || range->entries.empty() || range->term < core->current_term() ||
       range->prev_index < applied.index || value(range->prev_index) + range->entries.size() >= value(head.index))
     return;
-  truncate(writing(), next(range->prev_index));
-  for (const auto& e : range->entries) {
-    head = event_log::append(writing(), head, record_of(e));
-    tail.append(head.index, e);
-  }
+  append({next(range->prev_index), range->entries});
 }
 #endif
 
@@ -147,6 +143,8 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
   std::vector<bytes> commands;
   if (core->role() == raft::role::leader && !first_entries_sent) {
     first_entries_sent = true;
+    if (unwritten_first)
+      write_entries();  // first_entries() reads the log
     for (auto& entry : first_entries())
       commands.push_back(stamped(std::move(entry), wall));
   }
@@ -175,7 +173,7 @@ void replica_store::state::take_proposals(steady_ms now, wall_ms wall, turn_resu
   auto first = stepped ? stepped->entries->first : log_index{};
   for (std::size_t i = 0; stepped && i < taken.size(); ++i) {
     auto index = log_index{value(first) + ours + i};
-    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i], taken[i].from});
+    waiting.emplace(index, waiting_proposal{taken[i].ticket, core->current_term(), sizes[ours + i]});
     out.appended.push_back({taken[i].ticket, index, core->current_term()});
     if (taken[i].from == proposer::peer)
       early_places.push_back(out.appended.back());
@@ -192,77 +190,107 @@ bytes replica_store::state::stamped(bytes entry, wall_ms wall) {
 void replica_store::state::finish(steady_ms now, turn_result& out) {
   const auto limit = apply_limit();
   for (;;) {
-    // Readers wait for what was promised, so it is applied even if the disk has filled up since.
-    auto target = std::min(std::max(limit, promised), apply_target());
-    if (applied.index >= target)
-      delayed_since.reset();
-    else if (delays_apply(now, target))
-      target = applied.index;
-    if (!txn && applied.index >= target)
+    const auto target = std::min(limit, apply_target());
+    const bool must_flush = txn || fresh_first;
+    if (!must_flush && applied.index >= target)
       break;
-    // What waits for no term or vote leaves while this node works: the leader counts itself only when it is done.
-    const bool sends_early = !hard_state_pending && !staged_messages.empty();
-    hand_out_early();
-    auto& to = writing();
-    auto stored = applied.index;
-    if (fresh_first)
-      SIGNET_FAILPOINT("after_entries_before_apply");
-    apply_up_to(to, target);
-    if (also_write)
-      also_write(to);
-    if (hand_early && sends_early)
-      SIGNET_FAILPOINT("after_send_before_commit");
-    if (hard_state_pending)
-      SIGNET_FAILPOINT("vote_before_commit");
-    SIGNET_FAILPOINT("txn_before_commit");
-    // A crash before this commit: nothing of this turn has happened, and what peers were sent claims nothing of it.
-    // Entries that were answered early are committed, and are applied again after the restart.
-    // Clients send their unanswered proposals again.
-    if (SIGNET_BUG("ACK_EARLY") || (SIGNET_BUG("ELECT_UNPERSISTED") && applied.index == stored))
-      late.emplace(std::move(*txn));
+    if (!must_flush)
+      publish_effects(target, out);
+    else if (answers_before_flush(target))
+      publish_effects(std::min(target, log_index{value(*fresh_first) - 1}), out);
     else
-      txn->commit();
-    // A crash after it: log, term, vote, effects and applied index stand together. Who was not answered asks again
-    // and gets the same answer, because apply knows the entry. Peers ask again or are asked again by Raft.
-    SIGNET_FAILPOINT("txn_after_commit");
-    if (hard_state_pending)
-      SIGNET_FAILPOINT("vote_after_commit");
-    ++out.commits;
-    txn.reset();
-    hard_state_pending = false;
-    fresh_first.reset();
-    tail.trim(applied.index, tail_bytes_max);
-    if (applied.index != stored) {
-      out.advanced = true;
-      applied = late ? read_applied(*late) : read_applied(env->read());
-    }
-    if (written != raft::write_number{})
-      absorb(core->persisted(std::exchange(written, {}), now), out);
-    if (value(applied.index) - value(snapshot_at) >= options.snapshot_every_entries && !core->installing()) {
-      // Nothing is written for it: the applied state IS the snapshot, and open() begins from it.
+      flush(target, now, out);
+    if (!fresh_first && value(applied.index) - value(snapshot_at) >= options.snapshot_every_entries &&
+        !core->installing()) {
+      // Nothing is written for it: the applied state IS the snapshot, and open() begins from the one that it finds.
       snapshot_at = applied.index;
       SIGNET_FAILPOINT("snapshot_taken");
       absorb(core->snapshot_taken(applied.index, applied_term, now), out);
     }
   }
-  is_apply_requested = false;
-  if ((SIGNET_BUG("ACK_UNCOMMITTED") || SIGNET_BUG("DELIVER_UNCOMMITTED")) && has_plain_tail() && is_small(head.index))
-    (void)run_trial(head.index);
+  if (!late) {
+    commit_if_due(now, out);
+    open_tail(now, out);
+  }
   hand_out(out);
+}
+
+/// The proposer of a committed entry should not wait for the flush of later entries.
+bool replica_store::state::answers_before_flush(log_index target) const {
+  return env->has_tail() && !txn && !waiting.empty() && waiting.begin()->first <= target &&
+         waiting.begin()->first < *fresh_first;
+}
+
+/// A crash before the next flush loses these effects. Their entries are durable, and are applied again.
+void replica_store::state::publish_effects(log_index target, turn_result& out) {
+  hand_out_early();
+  const auto before = applied.index;
+  apply_up_to(writing(), target);
+  end_transaction(before, false, out);
+}
+
+void replica_store::state::flush(log_index target, steady_ms now, turn_result& out) {
+  // What waits for no term or vote leaves while this node works: the leader counts itself only when it is done.
+  const bool sends_early = hand_early && !hard_state_pending && !staged_messages.empty();
+  hand_out_early();
+  write_entries();
+  if (fresh_first)
+    SIGNET_FAILPOINT("after_entries_before_apply");
+  const auto before = applied.index;
+  // Otherwise the effects can follow without a flush, once the leader has been told.
+  if (core->sole_voter() || !env->has_tail())
+    apply_up_to(*txn, target);
+  if (sends_early)
+    SIGNET_FAILPOINT("after_send_before_commit");
+  if (hard_state_pending)
+    SIGNET_FAILPOINT("vote_before_commit");
+  // A crash before the flush: nothing of this transaction has happened, and what peers were sent claims nothing of it.
+  // Clients send their unanswered proposals again.
+  end_transaction(before, true, out);
+  // A crash after it: log, term, vote, effects and applied index stand together. Who was not answered asks again
+  // and gets the same answer, because apply knows the entry. Peers ask again or are asked again by Raft.
+  if (std::exchange(hard_state_pending, false))
+    SIGNET_FAILPOINT("vote_after_commit");
+  fresh_first.reset();
+  if (written != raft::write_number{})
+    absorb(core->persisted(std::exchange(written, {}), now), out);
+  if (!staged_messages.empty())
+    SIGNET_FAILPOINT("after_commit_before_send");
+}
+
+void replica_store::state::end_transaction(log_index applied_before, bool must_sync, turn_result& out) {
+  if (also_write)
+    also_write(*txn);
+  const bool commits = std::exchange(must_commit, false);
+  const bool is_flushed = must_sync || commits || !env->has_tail();
+  SIGNET_FAILPOINT("txn_before_commit");
+  if (SIGNET_BUG("ACK_EARLY") || (SIGNET_BUG("ELECT_UNPERSISTED") && applied.index == applied_before))
+    late.emplace(std::move(*txn));
+  else if (commits && has_space_to_commit())
+    txn->commit();
+  else if (is_flushed && !SIGNET_BUG("PUBLISH_UNSYNCED"))
+    txn->sync();
+  else
+    txn->publish();
+  SIGNET_FAILPOINT("txn_after_commit");
+  txn.reset();
+  out.commits += is_flushed ? 1 : 0;
+  if (!staged_answers.empty())
+    SIGNET_FAILPOINT("after_commit_before_ack");
+  unapplied.trim(applied.index, unwritten_first.value_or(next(head.index)), unapplied_bytes_max);
+  if (applied.index == applied_before)
+    return;
+  out.advanced = true;
+  applied = late ? read_applied(*late) : read_applied(env->read());
 }
 
 void replica_store::state::hand_out_early() {
   if (hand_early && !hard_state_pending)
-    hand_early({std::exchange(staged_messages, {}), std::exchange(early_answers, {}), std::exchange(early_places, {})});
+    hand_early({std::exchange(staged_messages, {}), std::exchange(staged_answers, {}), std::exchange(early_places, {}),
+                applied.index});
 }
 
 void replica_store::state::hand_out(turn_result& out) {
-  for (auto& each : std::exchange(early_answers, {}))
-    out.answers.push_back(std::move(each));
-  if (!staged_messages.empty())
-    SIGNET_FAILPOINT("after_commit_before_send");
-  if (!staged_answers.empty())
-    SIGNET_FAILPOINT("after_commit_before_ack");
   for (auto& each : staged_answers)
     out.answers.push_back(std::move(each));
   for (auto& each : staged_messages)

@@ -44,6 +44,8 @@ inline constexpr std::uint32_t level_of_checkpoints = 4, level_of_spans = 4;
 inline constexpr std::uint32_t level_of_continued_steps = 5;
 /// From this level on, dead letters have terms and are never evicted, and callers wait for them.
 inline constexpr std::uint32_t level_of_outcomes = 5;
+/// From this level on, a node acknowledges from its tail file, which an older program would ignore.
+inline constexpr std::uint32_t level_of_tail = 5;
 /// Lower levels are only replayed.
 inline constexpr std::uint32_t level_served_min = 4;
 

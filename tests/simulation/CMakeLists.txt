@@ -7,7 +7,7 @@ add_library(simulation_bank_schema STATIC ${bank_schema})
 target_link_libraries(simulation_bank_schema PUBLIC signet_bot)
 set_property(GLOBAL APPEND PROPERTY SIGNET_SCHEMA_TARGETS simulation_bank_schema)
 add_executable(simulation main.cpp bank.cpp bank_program.cpp bots.cpp campaign.cpp cast.cpp client.cpp decisions.cpp deeds.cpp retention.cpp front.cpp judge.cpp member.cpp
-  executors.cpp front_delivery.cpp jobs.cpp jobs_program.cpp outside_service.cpp sagas.cpp sagas_program.cpp shop.cpp workload.cpp network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
+  executors.cpp jobs.cpp jobs_program.cpp outside_service.cpp sagas.cpp sagas_program.cpp shop.cpp workload.cpp network.cpp nodes.cpp operators.cpp phone.cpp scenarios.cpp world.cpp)
 # The simulated operator follows the rules of the admin API.
 set(operator_rules invocation_queries.cpp letter_orders.cpp release_check.cpp)
 list(TRANSFORM operator_rules PREPEND ${PROJECT_SOURCE_DIR}/actors/admin/)

@@ -61,16 +61,13 @@ void client::check_messages(std::size_t node, const entry_result& result, std::s
   const lane_id lane{cast::get().who(number_).device(), cast::get().who(to).id()};
   if (result.code != ec::ok || result.outcomes.size() != batch.links.size())
     throw finding("a batch was refused: " + std::string{name(result.code)});
-  const auto is_promised = [&](const member& at) { return at.applied() < result.index && result.index <= at.promised(); };
-  const bool is_early = !world_.up(node) || is_promised(world_.software(node));
-  world_.count(happening::acknowledged_early, is_early);
   for (std::size_t i = 0; i < batch.links.size(); ++i) {
     if (!result.outcomes[i].good())
       throw finding("message " + std::to_string(first + i) + " of an author who keeps the rules was refused: " +
                     std::string{name(result.outcomes[i].code)});
     const auto index = result.outcomes[i].index;
-    if (is_early)
-      world_.judge().acknowledged_early(lane, first + i, batch.links[i], index, floor);
+    if (!world_.up(node))
+      world_.judge().acknowledged_unseen(lane, first + i, batch.links[i], index, floor);
     else
       world_.judge().acknowledged_message(world_.store(node).read(), lane, first + i, batch.links[i], index, floor);
   }

@@ -304,7 +304,7 @@ std::string_view name(happening what) {
   switch (what) {
     case happening::second_lost_disk: return "second_lost_disk";
     case happening::lost_disk_while_down: return "lost_disk_while_down";
-    case happening::acknowledged_early: return "acknowledged_early";
+    case happening::rows_committed: return "rows_committed";
     case happening::member_added: return "member_added";
     case happening::member_removed: return "member_removed";
     case happening::transfer_made: return "transfer_made";
@@ -361,7 +361,6 @@ std::string_view name(happening what) {
     case happening::order_inherited: return "order_inherited";
     case happening::session_expired: return "session_expired";
     case happening::token_expired: return "token_expired";
-    case happening::delivered_early: return "delivered_early";
     case happening::trailer_bytes: return "husk_left";
     case happening::snapshot_advanced: return "beginning_moved";
     case happening::snapshot_installed: return "beginning_taken";

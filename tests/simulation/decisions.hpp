@@ -65,7 +65,6 @@ enum class happening : std::uint8_t {
   order_inherited,        ///< a new leader has found one in the log
   session_expired,        ///< apply has refused one for its time, or it was closed for that
   token_expired,          ///< the same of a token
-  delivered_early,        ///< a session was offered messages that were not applied
   transfer_made,          ///< the bank has paid its fee and booked its debit
   letter_retried,
   letter_cancelled,       ///< its caller had moved on
@@ -115,7 +114,7 @@ enum class happening : std::uint8_t {
   trailer_bytes,              ///< a record of which contents have gone
   snapshot_advanced,        ///< on one node
   snapshot_installed,        ///< by a blank node
-  acknowledged_early,     ///< a message, before the node had applied it
+  rows_committed,         ///< from memory to LMDB
   compacted,
 };
 inline constexpr std::size_t happenings_count = static_cast<std::size_t>(happening::compacted) + 1;

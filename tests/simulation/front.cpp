@@ -70,9 +70,7 @@ std::uint64_t front::connect(phone& whose) {
 
 void front::post(std::uint64_t number, session_input input, micros after) {
   auto held = std::make_shared<session_input>(std::move(input));
-  const auto found = connections_.find(number);
-  const auto when = std::max(world_.now() + after, found == connections_.end() ? 0 : found->second->stalled_until);
-  world_.on_node(node_, when, [me = weak_from_this(), number, held] {
+  world_.on_node(node_, world_.now() + after, [me = weak_from_this(), number, held] {
     if (auto self = me.lock())
       self->step(number, std::move(*held));
   });
@@ -87,9 +85,7 @@ void front::step(std::uint64_t number, session_input input) {
   c.reads.release(); // what follows reads, too
   for (auto& one : outputs)
     std::visit([&](auto& what) { act(c, what); }, one);
-  if (c.core.finished())
-    c.reading.reset();
-  else
+  if (!c.core.finished())
     arm(c);
 }
 
@@ -118,7 +114,6 @@ void front::propose(bytes entry, bool from_reserve, bool idempotent, Then then) 
 }
 
 void front::act(connection& c, out::send& what) {
-  check_not_erased(c, what.packet);
   world_.at(world_.now() + 300,
             [&far = c.far, number = c.number, packet = std::move(what.packet)] { far.hear(number, packet); });
 }
@@ -203,8 +198,6 @@ void front::act(connection& c, out::submit& what) {
               return me.post(number, in::batch_answered{slot, attempt, said.problem, {}, maybe});
             }
             const bool early = gate.came_too_early(ticket, said.answer.outcomes);
-            if (said.answer.all_good() && me.world_.software(me.node_).applied() < said.answer.index)
-              gate.acknowledged_early(ticket, said.answer.index);
             gate.settled(ticket, said.answer.outcomes);
             if (early)
               return answer(me, ec::unknown_outcome, {});
@@ -239,6 +232,8 @@ void front::displace(const client_name& who) {
     places_.erase(still);
   inboxes_.leave({old.key.identity, old.key.device}, old.epoch);
 }
+
+void front::act(connection& c, out::follow& what) { c.follows = what.who; }
 
 void front::act(connection& c, out::hand_over& what) {
   if (what.state)

@@ -40,8 +40,6 @@ private:
     stored_reads reads;
     session_core core;
     std::optional<permalink> follows;
-    inbox_readers::subscription reading;
-    micros stalled_until = 0; ///< its actor does not run
     steady_ms wakes = never;
   };
   struct holder {
@@ -87,11 +85,6 @@ private:
   void act(connection& c, out::move_cursor& what);
   void act(connection& c, out::hand_over& what);
   void act(connection& c, out::leave& what);
-
-  // delivery before the apply (front_delivery.cpp)
-  void take_early(connection& c, const early_delivery& messages);
-  void empty_inbox(const session_key& whose, inbox_position last);
-  void check_not_erased(const connection& c, const mqtt::packet& packet) const;
 
   // what the session registry does
   void displace(const client_name& who);

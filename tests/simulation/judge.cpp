@@ -367,10 +367,10 @@ void judge::acknowledged_message(const read_txn& seen_by, const lane_id& lane, s
   if (!stands || stands->own != own || stands->index != index)
     throw finding("message " + std::to_string(n) + " was acknowledged at " + to_string(index) +
                   ", but cannot be read there on the node that answered");
-  acknowledged_early(lane, n, own, index, floor);
+  acknowledged_unseen(lane, n, own, index, floor);
 }
 
-void judge::acknowledged_early(const lane_id& lane, std::uint64_t n, const signet::link& own, log_index index, log_index floor) {
+void judge::acknowledged_unseen(const lane_id& lane, std::uint64_t n, const signet::link& own, log_index index, log_index floor) {
   if (value(index) != 0 && index <= floor)
     throw finding("message " + std::to_string(n) + " stands at " + to_string(index) +
                   ", below what was acknowledged before it was sent (" + to_string(floor) + ")");

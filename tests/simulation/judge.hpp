@@ -122,7 +122,7 @@ public:
   void acknowledged_message(const storage::read_txn& seen_by, const lane_id& lane, std::uint64_t n, const signet::link& own,
                             log_index index, log_index floor);
   /// The same before the node has applied it. It must stand there at the end. `index` 0: the client was not told.
-  void acknowledged_early(const lane_id& lane, std::uint64_t n, const signet::link& own, log_index index, log_index floor);
+  void acknowledged_unseen(const lane_id& lane, std::uint64_t n, const signet::link& own, log_index index, log_index floor);
   /// Any other entry.
   void acknowledged_entry(const storage::read_txn& seen_by, bytes_view proposed, log_index index, log_index floor);
 

@@ -138,8 +138,11 @@ member::member(const member_options& options, steady_ms now, wall_ms wall)
   chance random{options.frame.seed, 12, options.node * 1'000 + options.life};
   replicator_options how;
   how.store = options_of(options);
-  how.store.early_answers = true;
-  how.store.readers = readers_;
+  // The small tail often fills up. A node that never has clients hears of commits late.
+  chance habits{options.frame.seed, 15, options.node};
+  how.store.tail_bytes = habits.percent(10) ? 0 : habits.percent(30) ? 32U << 10 : 256U << 10;
+  how.store.commit_every_ms = habits.percent(20) ? 20 : 250;
+  how.has_clients = [has = habits.percent(70)] { return has; };
   how.store.window_bytes_max = options.frame.window_bytes_max;
   how.node = name_of(node_);
   how.reads = options.older ? level_newest - 1 : level_newest;

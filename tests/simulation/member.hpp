@@ -2,7 +2,6 @@
 // MEMBER: the product in one node, from a start to its end. The only part of the simulator that knows how the product is
 // driven.
 
-#include "actors/delivery/inbox_readers.hpp"
 #include "storage/cluster/replicator.hpp"
 #include "tests/simulation/decisions.hpp"
 #include "tests/simulation/judge.hpp"
@@ -65,14 +64,10 @@ public:
     std::size_t commits = 0;
     bool more = false;
   };
-  /// `early` and `answered` take what leaves before the commit.
+  /// `early` and `answered` take what leaves before the end of the turn.
   turned turn(steady_ms now, wall_ms wall, const std::function<void(sent_frame)>& early,
               const storage::early_answers& answered);
   log_index applied() const { return software_->applied(); }
-  log_index promised() const { return software_->promised(); }
-  inbox_readers& readers() const { return *readers_; }
-  /// The newest entry that was offered to a reader.
-  log_index offered() const { return barrier_->promised(); }
   steady_ms next_timeout() const;
 
   /// What an operator does whose node is not what it should be: adds it, or makes it vote.
@@ -94,8 +89,6 @@ public:
 
 private:
   std::size_t node_;
-  std::shared_ptr<read_barrier> barrier_ = std::make_shared<read_barrier>();
-  std::shared_ptr<inbox_readers> readers_ = std::make_shared<inbox_readers>(barrier_);
   std::unique_ptr<storage::replicator> software_;
 };
 

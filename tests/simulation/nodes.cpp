@@ -14,6 +14,15 @@ namespace {
 /// So many turns of one node in 100 ms are a loop, not work.
 constexpr std::uint64_t spinning_turns = 3'000;
 
+void copy_store(const std::filesystem::path& from, const std::filesystem::path& to) {
+  std::filesystem::create_directories(to);
+  for (const auto* name : {"data.mdb", "tail"}) {
+    std::filesystem::remove(to / name);
+    if (std::filesystem::exists(from / name))
+      std::filesystem::copy_file(from / name, to / name);
+  }
+}
+
 } // namespace
 
 // ---- nodes ----------------------------------------------------------------------------------------------------------
@@ -135,6 +144,8 @@ void world::note_stored_membership(node& x) {
 
 void world::on_commit(commit_moment when) {
   auto* x = running_;
+  if (x != nullptr && when == commit_moment::after)
+    x->has_flushed = true;
   if (x == nullptr || x->armed.empty())
     return;
   auto& next = x->armed.front();
@@ -161,18 +172,33 @@ void world::turn(node& x) {
   if (++x.turns_there > spinning_turns)
     throw finding(node_name(x.number) + " takes turn after turn without an end");
   look_at_clocks(x);
-  member::turned done;
-  auto at_once = [&](sent_frame what) { send(x.number, std::move(what)); };
-  // These reach their clients even if the node fails in the commit that follows.
-  auto answer_at_once = [&](std::vector<proposal_answer> answers) {
-    for (auto& answer : answers)
-      if (auto asked = x.waiting.extract(answer.ticket))
-        at(now_, [then = std::move(asked.mapped().then), number = x.number, outcome = std::move(answer.outcome)] {
-          then(number, outcome);
-        });
+  // What leaves during the turn arrives even if the node fails in a later flush. Behind a slow flush, it waits.
+  x.has_flushed = false;
+  const auto is_held = [&] { return x.has_flushed && x.slow_commit != 0; };
+  member::turned held, done;
+  const auto send_early = [&](sent_frame what) {
+    is_held() ? held.frames.push_back(std::move(what)) : send(x.number, std::move(what));
   };
-  if (inside(x, [&] { done = x.software->turn(steady(x), wall(x), at_once, answer_at_once); }))
-    after_turn(x, std::move(done));
+  const auto answer_early = [&](std::vector<proposal_answer> answers, log_index) {
+    for (auto& answer : answers)
+      is_held() ? held.answers.push_back(std::move(answer)) : answer_during_turn(x, std::move(answer));
+  };
+  if (!inside(x, [&] { done = x.software->turn(steady(x), wall(x), send_early, answer_early); }))
+    return;
+  done.frames.insert(done.frames.begin(), held.frames.begin(), held.frames.end());
+  done.answers.insert(done.answers.begin(), held.answers.begin(), held.answers.end());
+  after_turn(x, std::move(done));
+}
+
+/// The proposers of other entries than messages read the node's store next, so they need it to be up.
+void world::answer_during_turn(node& x, proposal_answer answer) {
+  auto asked = x.waiting.extract(answer.ticket);
+  if (!asked)
+    return;
+  at(now_, [then = std::move(asked.mapped().then), &x, life = x.life, outcome = std::move(answer.outcome)] {
+    const bool is_heard = x.life == life || (outcome && outcome->kind == entry_kind::batch_accepted);
+    then(x.number, is_heard ? outcome : fail(ec::io, "the node is gone"));
+  });
 }
 
 /// Runs code of a node, and what its disk does to it meanwhile. False: the node is down.
@@ -219,8 +245,6 @@ void world::after_turn(node& x, member::turned done) {
         std::to_string(done.frames.size()) + ", answers " + std::to_string(done.answers.size()));
   note(x, seen);
   judge_.after_turn(seen);
-  if (x.software->offered() > judge_.committed())
-    throw finding(node_name(x.number) + " delivers a message that is not committed");
   if (!done.refused.empty())
     throw finding(node_name(x.number) + " refuses what an honest node has sent: " + done.refused.front());
   if (done.fenced && x.rolled_back) {
@@ -345,9 +369,8 @@ bool world::lose_disk(node& x, micros down_for) {
 
 void world::keep_disk(std::size_t number) {
   auto& x = nodes_[number];
-  // Between two turns nobody writes, so the file is one state.
-  std::filesystem::copy_file(x.directory / "data.mdb", x.directory.string() + ".kept",
-                             std::filesystem::copy_options::overwrite_existing);
+  // Between two turns nobody writes, so the files are one state.
+  copy_store(x.directory, x.directory.string() + ".kept");
 }
 
 void world::roll_back(std::size_t number) {
@@ -355,8 +378,7 @@ void world::roll_back(std::size_t number) {
   if (x.software)
     fell(x, 0, "stops; its disk is put back");
   std::filesystem::remove(x.directory / "lock.mdb");
-  std::filesystem::copy_file(x.directory.string() + ".kept", x.directory / "data.mdb",
-                             std::filesystem::copy_options::overwrite_existing);
+  copy_store(x.directory.string() + ".kept", x.directory);
   judge_.lost_disk(number);
   x.rolled_back = true;
   at(now_ + 20 * ms, [this, number] { start_node(number); });

@@ -216,11 +216,8 @@ void phone::take(const mqtt::puback& packet) {
       continue; // since it said so
     const auto seen = world_.store(node_).read();
     const auto stands = find_message(seen, found->lane, n);
-    if (const auto& at = world_.software(node_); !stands && at.applied() < at.promised())
-      world_.judge().acknowledged_early(found->lane, value(n), own, {}, found->floor);
-    else
-      world_.judge().acknowledged_message(seen, found->lane, value(n), own, stands ? stands->index : log_index{},
-                                          found->floor);
+    world_.judge().acknowledged_message(seen, found->lane, value(n), own, stands ? stands->index : log_index{},
+                                        found->floor);
   }
   out_.erase(found);
 }

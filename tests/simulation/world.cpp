@@ -81,6 +81,7 @@ world::world(schedule what, std::filesystem::path scratch, trace_sink trace)
       count(happening::log_forgotten);
     count(happening::snapshot_advanced, running_ != nullptr && name == "beginning_moved");
     count(happening::snapshot_installed, name == "arrival_compared");
+    count(happening::rows_committed, name == "after_periodic_commit");
     count(happening::compacted, name == "rewriting_after_swap");
   });
   grown_ = frame_.founders > 1;

@@ -177,6 +177,7 @@ private:
     double speed = 1;
     std::int64_t wall_step_ms = 0;
     micros slow_commit = 0;
+    bool has_flushed = false; ///< in this turn
     std::optional<judged_clock> time;  ///< by which it goes; outlives its processes, as DATA/clock does
     int disk_low = 0, disk_full = 0;
     std::optional<std::uint64_t> disk_ends_at;  ///< size of the data file
@@ -205,6 +206,7 @@ private:
   void run_held(node& x);
   void turn(node& x);
   bool inside(node& x, const std::function<void()>& what);
+  void answer_during_turn(node& x, storage::proposal_answer answer);
   void after_turn(node& x, member::turned done);
   void release(node& x, std::uint64_t life, member::turned done);
   void fell(node& x, micros down_for, const std::string& why);

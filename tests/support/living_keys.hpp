@@ -40,6 +40,7 @@ inline std::int64_t count_stray_keys(const std::filesystem::path& directory) {
       out += std::ranges::count(keys.first(16), 0) < 16;
   });
   each_row("ended_keys", [&](bytes_view, bytes_view slots) { out -= (std::ssize(slots) - 8) / 5; });
+  each_row("tail", [&](bytes_view, bytes_view) { --out; });
   for (const auto& table : storage::all_tables())
     if (table.perishable)
       each_row(std::string{table.name}.c_str(), [&](bytes_view, bytes_view) { --out; });

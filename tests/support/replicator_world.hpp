@@ -82,7 +82,7 @@ public:
     options.node = name;
     options.store.directory = scratch.path() / name;
     options.store.map_bytes = 1ULL << 30;
-    options.store.early_answers = true;
+    options.store.tail_bytes = 1U << 20;
     options.store.consensus.seed = static_cast<std::uint32_t>(random());
     options.store.measure = [this, name] {
       const auto known = disk_free_bytes.find(name);
@@ -174,7 +174,7 @@ public:
       for (auto& frame : frames)
         send(node.name, std::move(frame));
     };
-    auto take_answers = [&](std::vector<proposal_answer> given) {
+    auto take_answers = [&](std::vector<proposal_answer> given, log_index = {}) {
       for (auto& each : given) {
         auto asked = node.asked.find(each.ticket);
         BOOST_REQUIRE_MESSAGE(asked != node.asked.end(), "an answer that nobody waits for, or a second one");

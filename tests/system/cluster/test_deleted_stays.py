@@ -58,7 +58,10 @@ class Rewritten(Operating):
             with open(self.here / "disk/store", "rb") as old:
                 self.order("compact")
                 self.assertEqual(old.read(), b"")
-            self.assertEqual(((a.data / "data.mdb").is_symlink(), os.listdir(self.here / "disk")), (True, ["store"]))
+            self.assertEqual(
+                ((a.data / "data.mdb").is_symlink(), set(os.listdir(self.here / "disk")) - {"store.tail"}),
+                (True, {"store"}),
+            )
         self.assertEqual(self.stored_inbox("bob"), ["the secret"])
 
     def test_compaction_leaves_a_hard_linked_copy_alone(self):

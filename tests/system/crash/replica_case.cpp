@@ -252,8 +252,11 @@ public:
   void run(const fs::path& directory, std::uint64_t seed, unsigned steps, const acknowledge& say) override {
     open_replica store{directory};
     workload work{store, seed, say, lets_go_};
-    for (unsigned step = 0; step < steps; ++step)
+    for (unsigned step = 1; step <= steps; ++step) {
       work.step();
+      if (step % 25 == 0)
+        store->close(); // the next turn opens a new tail
+    }
   }
 
   std::string check(const fs::path& directory, std::span<const std::string> said) override {

@@ -83,7 +83,8 @@ replica_options options_of(const fs::path& directory) {
   out.consensus.self = raft::server_id{1};
   out.consensus.in_flight_entries_max = 64;
   out.consensus.trailing_entries = 100;
-  out.early_answers = true;
+  out.tail_bytes = 96U << 10; // it often fills up, and some transactions are too large for it
+  out.tail_level = level_first;
   out.maintenance_bytes = 16U << 10;
   out.measure = [] { return space{1ULL << 40, 0, 1ULL << 40, 1ULL << 40}; };
   return out;

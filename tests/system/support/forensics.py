@@ -1,9 +1,12 @@
-"""What somebody finds who has a data file, free pages and all, and knows its format (storage/lmdb/row_keys.hpp)."""
+"""What somebody finds who has a store's files, free pages and all, and knows their format (storage/lmdb)."""
 import ctypes
+import ctypes.util
 import io
+import pathlib
 import struct
 import threading
 
+SODIUM = ctypes.CDLL(ctypes.util.find_library("sodium"))
 CRYPTO = ctypes.CDLL("libcrypto.so.3")
 CRYPTO.EVP_CIPHER_CTX_new.restype = CRYPTO.EVP_aes_128_ctr.restype = ctypes.c_void_p
 CONTEXT, CIPHER = ctypes.c_void_p(CRYPTO.EVP_CIPHER_CTX_new()), ctypes.c_void_p(CRYPTO.EVP_aes_128_ctr())
@@ -65,7 +68,33 @@ def unpack(row):
     return out
 
 
-def count_marks(data, mark, earlier=b""):
-    """`earlier`: the file as it was, as if none of its rows had been overwritten since."""
-    raw = (data / "data.mdb").read_bytes()
-    return raw.count(mark) + sum(plain.count(mark) for each in (raw, earlier) for plain in opened(each, raw))
+def read_tail(data):
+    file = data / "data.mdb"
+    try:
+        return pathlib.Path(f"{file.resolve()}.tail" if file.is_symlink() else data / "tail").read_bytes()
+    except FileNotFoundError:
+        return b""
+
+
+def frames(tail, plain_rows):
+    """The frames of any generation whose key is among these rows (storage/lmdb/tail_file.hpp)."""
+    file_id = tail[14:30]
+    keys = {bytes(row[24:32]): bytes(row[32:64]) for row in plain_rows if row[:16] == file_id and len(row) >= 64}
+    for at in range(PAGE, len(tail), PAGE):
+        if key := keys.get(tail[at : at + 8]):
+            box = tail[at + 12 : at + 12 + int.from_bytes(tail[at + 8 : at + 12])]
+            out, size = ctypes.create_string_buffer(len(box)), ctypes.c_ulonglong
+            failed = len(box) < 40 or SODIUM.crypto_aead_xchacha20poly1305_ietf_decrypt(
+                out, None, None, box[24:], size(len(box) - 24), at.to_bytes(8), size(8), box[:24], key
+            )
+            if not failed:
+                yield out.raw
+
+
+def count_marks(data, mark, earlier=b"", earlier_tail=b""):
+    """`earlier`, `earlier_tail`: the files as they were, as if nothing in them had been overwritten since."""
+    # The tail comes first. A commit between the two reads then moves its rows into the data file that is read.
+    tail, raw = read_tail(data), (data / "data.mdb").read_bytes()
+    plain = [row for each in (raw, earlier) for row in opened(each, raw)]
+    plain += [frame for each in (tail, earlier_tail) for frame in frames(each, plain)]
+    return raw.count(mark) + tail.count(mark) + sum(each.count(mark) for each in plain)

@@ -39,8 +39,6 @@ struct state : lane_lookup {
   bool recipient_known(const permalink& who) override { return who != nobody; }
   bool evidence_stands = false;
   bool complete = true;
-  log_index index{};
-  log_index applied_index() override { return index; }
   bool is_complete() override { return complete; }
   bool fork_known(const lane_id&, lane_number, const signet::link&) override { return evidence_stands; }
 };
@@ -113,22 +111,6 @@ BOOST_AUTO_TEST_CASE(after_a_failure_a_lane_is_uncertain_until_all_its_batches_a
   gate.settled(first.ticket, std::vector<outcome>{{outcome_code::accepted, log_index{5}, {}}});
   BOOST_TEST(gate.lanes_in_flight() == 0u);
   BOOST_TEST(said(judge({message(bob, 2)})) == "accepted write");
-}
-
-BOOST_AUTO_TEST_CASE(what_was_acknowledged_early_counts_until_it_is_visible) {
-  const std::vector<message_view> one{message(bob, 1)};
-  const auto first = judge(one);
-  gate.acknowledged_early(first.ticket, log_index{5});
-  gate.settled(first.ticket, std::vector<outcome>{{outcome_code::accepted, log_index{5}, {}}});
-  const auto repeat = judge(one);
-  BOOST_TEST(repeat.maybe);
-  gate.refused(repeat.ticket);
-  BOOST_TEST(gate.may_stand(repeat.ticket, key, one, repeat.outcomes, applied));
-  const auto second = judge({message(bob, 2)});
-  BOOST_TEST(said(second) == "accepted write");
-  gate.refused(second.ticket);
-  applied.index = log_index{5};  // from here on only the store counts
-  BOOST_TEST(said(judge({message(bob, 2)})) == "gap(1) answer");
 }
 
 BOOST_AUTO_TEST_CASE(a_late_answer_does_not_disturb_a_lane_that_began_anew) {

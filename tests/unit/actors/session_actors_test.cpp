@@ -83,33 +83,6 @@ BOOST_AUTO_TEST_CASE(a_busy_follower_finds_one_wake_up_however_many_commits_it_m
   BOOST_TEST(woken == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(a_request_waits_until_acknowledged_messages_are_visible_and_keeps_its_place) {
-  wire_client client{system};
-  client.connect(alice, "a");
-  settle();
-  auto& barrier = *system.services->barrier;
-  barrier.promise(log_index{100});
-  client.publish(topic_role::outbox, 1, next_batch());
-  settle();
-  BOOST_TEST(client.all<mqtt::puback>().size() == 1U);  // messages do not wait
-  const auto credit = client.link->credit;
-  const auto entries = system.play.entries;
-  client.publish(topic_role::identity, 2, {});
-  client.publish(topic_role::outbox, 3, next_batch());
-  barrier.publish(log_index{99});
-  settle();
-  BOOST_TEST(client.all<mqtt::puback>().size() == 1U);
-  BOOST_TEST(client.link->credit == credit);
-  BOOST_TEST(system.play.entries == entries);
-  barrier.promise(log_index{200});  // later messages do not hold it up
-  barrier.publish(log_index{100});
-  settle();
-  const auto answers = client.all<mqtt::puback>();
-  BOOST_TEST_REQUIRE(answers.size() == 3U);
-  BOOST_TEST((answers[1].id == 2 && answers[2].id == 3 && answers[2].code == reason_code::success));
-  BOOST_TEST(client.link->credit > credit);
-}
-
 BOOST_AUTO_TEST_CASE(a_batch_travels_from_one_client_to_another_and_its_position_becomes_durable) {
   wire_client sender{system}, reader{system};
   sender.connect(alice, "a");

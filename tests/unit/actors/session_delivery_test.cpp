@@ -119,54 +119,6 @@ BOOST_AUTO_TEST_CASE(nothing_is_sent_again_on_one_connection) {
   BOOST_TEST(positions(client) == range(1, 5), boost::test_tools::per_element());
 }
 
-static early_delivery early_at(std::uint64_t position, std::size_t size_bytes = 8) {
-  return {inbox_position{position}, inbox_position{position}, share(bytes(size_bytes, 1))};
-}
-
-BOOST_AUTO_TEST_CASE(an_early_delivery_is_sent_once_and_only_in_its_place) {
-  session_client client{world};
-  client.attach(alice, "x");
-  client.step(early_at(1));  // it has not subscribed
-  client.read_inbox();
-  client.step(early_at(2));
-  client.step(early_at(1, 4U << 20));
-  BOOST_TEST(ids(client).empty());
-  client.step(early_at(1));
-  client.step(early_at(1));
-  BOOST_TEST_REQUIRE(ids(client).size() == 1U);
-  world.deliver(alice.who, 1);
-  client.step(in::inbox_grew{});
-  BOOST_TEST(ids(client).size() == 1U);
-  client.ack(ids(client)[0]);
-  BOOST_TEST(cursor() == 1U);
-}
-
-BOOST_AUTO_TEST_CASE(an_early_delivery_that_is_applied_by_now_is_read_from_the_store) {
-  session_client client{world};
-  client.attach(alice, "x");
-  client.read_inbox();
-  world.deliver(alice.who, 1);
-  client.step(early_at(1));
-  BOOST_TEST_REQUIRE(ids(client).size() == 1U);
-  BOOST_TEST((client.published(topic_role::inbox)[0].payload != *early_at(1).payload));
-}
-
-BOOST_AUTO_TEST_CASE(a_session_that_resumes_before_the_apply_gets_its_early_delivery_again) {
-  session_client client{world}, again{world};
-  client.attach(alice, "x", protocol_version::v5, false, 600);
-  client.read_inbox();
-  client.step(early_at(1));
-  client.step(in::lost{});
-  again.attach(alice, "x", protocol_version::v5, false, 600, client.left->state);
-  again.step(in::inbox_answered{true});
-  again.step(early_at(2));
-  BOOST_TEST(ids(again).empty());
-  world.deliver(alice.who, 2);
-  again.step(in::inbox_grew{});
-  BOOST_TEST(positions(again) == range(1, 2), boost::test_tools::per_element());
-  BOOST_TEST(again.published(topic_role::inbox).at(0).dup);
-}
-
 BOOST_AUTO_TEST_CASE(a_resumed_session_gets_everything_after_its_cursor) {
   world.deliver(alice.who, 5);
   session_client client{world};

@@ -1,49 +1,38 @@
-// What a message costs in commits and round trips, counted in virtual time.
+// What a message costs in flushes and round trips, counted in virtual time.
 
-#include "storage/replica/local_readers.hpp"
+#include "messages/util/failpoints.hpp"
 #include "tests/support/replicator_world.hpp"
 #include "tests/support/view_world.hpp"
 
 namespace signet::storage {
 namespace {
 
-/// Reads every inbox once it is attached, and records the positions that it is offered.
-struct recording_reader final : local_readers {
-  bool is_attached = false;
-  std::vector<std::uint64_t> positions;
-
-  bool empty() const override { return !is_attached; }
-  bool contains(const permalink&) const override { return is_attached; }
-  void offer(const read_txn& effects, log_index, const permalink& who, inbox_position first) override {
-    for (; first <= read_inbox_head(effects, who); first = next(first))
-      positions.push_back(value(first));
-  }
-};
-
 /// Three nodes that are 1 ms apart, and an author who writes to herself.
 struct authoring {
+  static constexpr std::uint64_t commit_every_ms = 1'000;
   testing::replicator_world w{3};
   signet::testing::seeded_random random{3};
   signet::testing::person author = signet::testing::person::make(random);
   std::uint64_t asked = 0;
   std::string leader;
-  std::map<std::string, std::shared_ptr<recording_reader>> readers;
+  std::set<std::string> with_clients;
   std::size_t frames = 0; ///< of consensus and forwarding, without the periodic ones that compare the nodes
 
   authoring() {
     for (auto& [name, node] : w.nodes) {
       w.kill(name);
-      node.options.store.readers = readers[name] = std::make_shared<recording_reader>();
+      node.options.has_clients = [this, name = name] { return with_clients.contains(name); };
+      node.options.store.commit_every_ms = commit_every_ms;
       w.start(name);
     }
     leader = w.wait_for_leader();
     w.overtaking = false;
     w.delay_ms = 1;
     BOOST_REQUIRE(ask(leader, author.entry()).outcome->code == ec::ok);
-    w.run(2'000);
+    w.run(4 * commit_every_ms);
   }
 
-  void settle() { w.run(commit_notice_delay_ms + apply_delay_ms + 5); }
+  void settle() { w.run(commit_notice_delay_ms + 5); }
 
   void start_counting() {
     for (auto& [name, node] : w.nodes)
@@ -105,92 +94,102 @@ std::size_t committed_in_a_round_trip(std::size_t entries) {
 
 BOOST_AUTO_TEST_SUITE(commit_path)
 
-BOOST_FIXTURE_TEST_CASE(a_message_is_answered_after_one_commit_on_any_node, authoring) {
+BOOST_FIXTURE_TEST_CASE(a_message_is_answered_and_visible_after_one_flush_on_any_node, authoring) {
   for (int round = 0; round < 2; ++round)
     for (const auto& node : {leader, w.another(leader)}) {
       const auto before = w.nodes.at(node).commits;
       const auto answer = ask(node, next_batch());
       BOOST_REQUIRE(answer.outcome->all_good());
       BOOST_TEST(answer.commits == before + 1);
-      BOOST_TEST(value(answer.applied) < value(answer.outcome->index));
-      BOOST_TEST(value(w.nodes.at(node).running->promised()) == value(answer.outcome->index));
-      w.run(apply_delay_ms + 1);
+      BOOST_TEST(value(answer.applied) == value(answer.outcome->index));
       BOOST_TEST(inbox_at(node) == asked - 1);
       settle();
     }
   w.check_agreement();
 }
 
-BOOST_FIXTURE_TEST_CASE(a_message_costs_one_entry_one_commit_on_each_node_and_few_frames, authoring) {
+BOOST_FIXTURE_TEST_CASE(a_message_costs_one_entry_one_flush_on_each_node_and_few_frames, authoring) {
   constexpr std::size_t messages = 100, other_frames_max = 12; // the last notices, and a heartbeat at either end
   for (const auto& [from, frames_each] : {std::pair{leader, 4U}, std::pair{w.another(leader), 7U}}) {
     const auto before = w.nodes.at(from).running->applied();
-    readers.at(from)->is_attached = true;
+    with_clients = {from};
     send_in_turn(from, messages);
-    readers.at(from)->is_attached = false;
-    BOOST_TEST(readers.at(from)->positions.size() == messages);
     BOOST_TEST(frames <= frames_each * messages + other_frames_max);
     for (const auto& [name, node] : w.nodes) {
-      BOOST_TEST(node.commits == messages + 1, name << " made " << node.commits << " commits");
+      BOOST_TEST(node.commits == messages, name << " made " << node.commits << " flushes");
       BOOST_TEST(value(node.running->applied()) == value(before) + messages);
       BOOST_TEST(inbox_at(name) == asked - 1);
     }
+    w.run(4 * commit_every_ms);
   }
   w.check_agreement();
 }
 
-// A note takes the place of the bot's commit: the leader proposes both, and neither is applied with a delay.
-BOOST_FIXTURE_TEST_CASE(a_request_and_its_reply_cost_few_frames_and_commits, authoring) {
+// A note takes the place of the bot's commit: the leader proposes both, and the followers hear of its commit at once.
+BOOST_FIXTURE_TEST_CASE(a_request_and_its_reply_cost_two_flushes_and_few_frames, authoring) {
   constexpr std::size_t requests = 50, frames_each = 10, other_frames_max = 12;
   start_counting();
   for (std::uint64_t number = 1; number <= requests; ++number) {
     BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
-    w.nodes.at(leader).running->request_apply(); // the bot reads the request from the store
-    w.turn(w.nodes.at(leader));
     BOOST_REQUIRE(ask(leader, testing::note(number)).outcome.has_value());
   }
   settle();
   BOOST_TEST(frames <= frames_each * requests + other_frames_max);
   for (const auto& [name, node] : w.nodes)
-    BOOST_TEST(node.commits <= (name == leader ? 4 : 3) * requests + 1);
+    BOOST_TEST(node.commits == 2 * requests);
   w.check_agreement();
 }
 
-BOOST_FIXTURE_TEST_CASE(readers_on_every_node_get_a_message_before_it_is_applied_and_only_once, authoring) {
-  for (const auto& [name, reader] : readers)
-    reader->is_attached = true;
+#ifdef SIGNET_TEST_HOOKS
+BOOST_FIXTURE_TEST_CASE(an_answer_does_not_wait_for_the_flush_of_a_later_entry, authoring) {
+  propose(leader, next_batch());
+  const auto first = asked;
+  w.run(2);
+  const auto before = w.nodes.at(leader).commits;
+  std::size_t flushes_before_answer = 0;
+  failpoints::set_handler([&](std::string_view name) {
+    flushes_before_answer += name == "after_entries_before_apply" && w.turning == leader && !w.answer_of(first);
+  });
+  propose(leader, next_batch());
+  w.run(1);
+  failpoints::set_handler(nullptr);
+  BOOST_TEST(w.answer_of(first) != nullptr);
+  BOOST_TEST(w.nodes.at(leader).commits == before + 1);
+  BOOST_TEST(flushes_before_answer == 0U);
+}
+#endif
+
+BOOST_FIXTURE_TEST_CASE(a_follower_hears_of_a_commit_at_once_only_if_it_has_clients, authoring) {
+  const auto follower = w.another(leader);
   (void)ask(leader, next_batch());
   w.run(2);
-  for (const auto& [name, reader] : readers) {
-    BOOST_TEST(reader->positions.size() == 1U);
-    BOOST_TEST(inbox_at(name) == 0U);
-  }
-  send_in_turn(leader, 7);
-  for (const auto& [name, reader] : readers)
-    BOOST_TEST(reader->positions == (std::vector<std::uint64_t>{1, 2, 3, 4, 5, 6, 7, 8}));
+  BOOST_TEST(inbox_at(follower) == 0U);
+  settle();
+  BOOST_TEST(inbox_at(follower) == 1U);
+  with_clients = {follower};
+  (void)ask(leader, next_batch());
+  w.run(2);
+  BOOST_TEST(inbox_at(follower) == 2U);
 }
 
-BOOST_FIXTURE_TEST_CASE(no_reader_gets_a_message_that_lacks_a_quorum, authoring) {
-  readers.at(leader)->is_attached = true;
+BOOST_FIXTURE_TEST_CASE(no_reader_sees_a_message_that_lacks_a_quorum, authoring) {
   w.lose = [](const std::string&, const outgoing_frame&) { return true; };
   propose(leader, next_batch());
   settle();
-  BOOST_TEST(readers.at(leader)->positions.empty());
+  BOOST_TEST(inbox_at(leader) == 0U);
 }
 
-BOOST_FIXTURE_TEST_CASE(no_message_is_offered_while_another_kind_of_entry_follows_it, authoring) {
-  readers.at(leader)->is_attached = true;
-  propose(leader, next_batch());
-  w.run(1);
-  (void)ask(leader, testing::note(1));
-  BOOST_TEST(readers.at(leader)->positions.empty());
-  BOOST_TEST(inbox_at(leader) == 1U);
-}
-
-BOOST_FIXTURE_TEST_CASE(requests_at_an_idle_follower_wait_for_what_it_knows_to_be_committed, authoring) {
-  const auto index = ask(leader, next_batch()).outcome->index;
-  w.run(commit_notice_delay_ms + 2);
-  BOOST_TEST(value(w.nodes.at(w.another(leader)).running->promised()) == value(index));
+BOOST_FIXTURE_TEST_CASE(an_idle_node_commits_its_rows_destroys_the_old_key_and_then_rests, authoring) {
+  send_in_turn(leader, 1);
+  auto& store = w.nodes.at(leader).running->store();
+  BOOST_TEST(store.backlog().has_value());
+  w.run(commit_every_ms);
+  BOOST_TEST(!store.backlog().has_value());
+  w.run(1'100);
+  BOOST_TEST(!store.has_ended_keys());
+  start_counting();
+  w.run(5'000);
+  BOOST_TEST(w.nodes.at(leader).commits == 0U);
 }
 
 BOOST_FIXTURE_TEST_CASE(a_proposal_whose_place_died_with_the_leader_is_sent_again, authoring) {
@@ -207,28 +206,10 @@ BOOST_FIXTURE_TEST_CASE(a_proposal_whose_place_died_with_the_leader_is_sent_agai
   BOOST_TEST(w.answer_of(asked)->outcome.value().all_good());
 }
 
-BOOST_FIXTURE_TEST_CASE(a_request_for_the_store_ends_the_delay, authoring) {
-  (void)ask(leader, next_batch());
-  BOOST_TEST(inbox_at(leader) == 0U);
-  w.nodes.at(leader).running->request_apply();
-  w.turn(w.nodes.at(leader));
-  BOOST_TEST(inbox_at(leader) == 1U);
-}
-
-BOOST_FIXTURE_TEST_CASE(a_refusal_and_any_other_entry_are_answered_only_when_they_are_visible, authoring) {
-  (void)next_batch();
-  for (const auto& entry : {next_batch(), testing::note(1)}) {
-    const auto answer = ask(leader, entry);
-    BOOST_TEST(value(answer.applied) >= value(answer.outcome->index));
-  }
-  BOOST_TEST(!w.answer_of(asked - 1)->outcome->all_good());
-  BOOST_TEST(value(w.nodes.at(leader).running->promised()) == 0U);
-}
-
-BOOST_FIXTURE_TEST_CASE(an_answered_message_survives_if_no_node_has_applied_it, authoring) {
+BOOST_FIXTURE_TEST_CASE(an_answered_message_survives_if_no_node_has_committed_it, authoring) {
   BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
   for (const auto& [name, node] : w.nodes) {
-    BOOST_TEST(inbox_at(name) == 0U);
+    BOOST_TEST(node.running->store().backlog().has_value());
     w.kill(name);
   }
   for (const auto& [name, node] : w.nodes)
@@ -237,15 +218,21 @@ BOOST_FIXTURE_TEST_CASE(an_answered_message_survives_if_no_node_has_applied_it, 
   BOOST_TEST(w.run_until([&] { return inbox_at(w.another(leader)) == 1; }, 5'000));
 }
 
-BOOST_FIXTURE_TEST_CASE(what_was_promised_is_applied_although_the_disk_has_filled_since, authoring) {
-  BOOST_REQUIRE(ask(leader, next_batch()).outcome->all_good());
-  BOOST_TEST(inbox_at(leader) == 0U);
+BOOST_FIXTURE_TEST_CASE(acknowledged_rows_wait_in_the_tail_while_the_disk_is_full_even_across_a_restart, authoring) {
+  send_in_turn(leader, 2);
   w.disk_free_bytes[leader] = 0;
-  w.run(apply_delay_ms + 1);
-  BOOST_TEST(inbox_at(leader) == 1U);
+  w.run(3 * commit_every_ms);
+  BOOST_TEST(inbox_at(leader) == 2U);
+  w.kill(leader);
+  w.start(leader);
+  w.run(3 * commit_every_ms);
+  auto& store = w.nodes.at(leader).running->store();
+  BOOST_TEST(store.backlog().value().rows > 0U);
+  w.disk_free_bytes.clear();
+  BOOST_TEST(w.run_until([&] { return inbox_at(leader) == 2 && !store.backlog(); }, 5 * commit_every_ms));
 }
 
-BOOST_FIXTURE_TEST_CASE(other_entries_wait_until_the_disk_has_space_for_their_effects, authoring) {
+BOOST_FIXTURE_TEST_CASE(entries_wait_until_the_disk_has_space_for_their_effects, authoring) {
   const auto follower = w.another(leader);
   const auto index = ask(leader, testing::note(1)).outcome->index;
   w.disk_free_bytes[follower] = 200U << 10;

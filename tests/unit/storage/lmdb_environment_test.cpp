@@ -198,7 +198,7 @@ BOOST_AUTO_TEST_CASE(reads_agree_with_an_ordered_map) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_cursor_walks_both_ways) {
+BOOST_AUTO_TEST_CASE(a_cursor_seeks_and_walks) {
   scratch_directory scratch;
   auto env = must_open(in(scratch.path()));
   for (auto key : {"a", "b", "c"})
@@ -206,8 +206,6 @@ BOOST_AUTO_TEST_CASE(a_cursor_walks_both_ways) {
   auto txn = env->read();
   row_cursor cursor{txn, alpha};
   BOOST_TEST(key_of(cursor.seek(as_bytes("b"))) == "b");
-  BOOST_TEST(key_of(cursor.previous()) == "a");
-  BOOST_TEST(key_of(cursor.previous()) == "nothing");
   BOOST_TEST(key_of(cursor.seek({})) == "a");
   BOOST_TEST(key_of(cursor.next()) == "b");
   BOOST_TEST(key_of(cursor.next()) == "c");

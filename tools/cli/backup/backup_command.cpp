@@ -35,7 +35,7 @@ namespace fs = std::filesystem;
 
 struct backup_flags {
   std::string data = "signet-data", file, passphrase_file, config, record_only;
-  bool with_keys = false, clear = false, without_files = false;
+  bool with_keys = false, clear = false, without_files = false, without_tail = false;
   std::uint64_t unless_newer_than_s = 0;
 };
 
@@ -257,6 +257,7 @@ int backup(backup_flags flags, const common_flags& common) {
   storage::backup_options how;
   how.data = flags.data;
   how.with_files = !flags.without_files;
+  how.ignores_tail = flags.without_tail;
   how.time = choose_backup_time(flags.data);
   how.file = place_of(flags.file, *how.time);
   how.progress = progress_on_terminal("read", common);
@@ -297,6 +298,7 @@ void add_backup_commands(CLI::App& app, invocation& call) {
                     "New file to create, an existing directory in which to create a timestamped file, or s3://BUCKET/PREFIX")->required();
   add_data(*taken, flags->data);
   taken->add_flag("--without-files", flags->without_files, "Omit file attachments and account snapshots");
+  taken->add_flag("--without-tail", flags->without_tail, "Back up a crashed store whose tail file is lost, without its last entries");
   taken->add_flag("--with-keys", flags->with_keys, "Include the node's secret keys; the backup is then always encrypted");
   taken->add_option("--passphrase-file", flags->passphrase_file,
                     "Encrypt the backup with this key file or passphrase file; - prompts for a passphrase")->check(not_empty())

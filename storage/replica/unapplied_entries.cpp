@@ -1,4 +1,4 @@
-#include "storage/replica/log_tail.hpp"
+#include "storage/replica/unapplied_entries.hpp"
 
 #include "messages/entries/entry_reader.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -16,30 +16,31 @@ bool is_plain_traffic(const raft::entry& entry) {
 
 } // namespace
 
-void log_tail::append(log_index index, raft::entry entry) {
+void unapplied_entries::append(log_index index, item added) {
   if (items_.empty())
     first_ = index;
   if (index != end())
     throw storage_failure(ec::internal, "entry " + to_string(index) + " does not continue the log in memory");
-  if (!is_plain_traffic(entry))
+  if (!is_plain_traffic(added.entry))
     newest_other_ = index;
-  size_bytes_ += entry.payload.size();
-  items_.push_back({std::move(entry)});
+  size_bytes_ += added.entry.payload.size();
+  items_.push_back(std::move(added));
 }
 
-void log_tail::truncate(log_index from) {
+void unapplied_entries::truncate(log_index from) {
   for (; !items_.empty() && end() > from; items_.pop_back())
     size_bytes_ -= items_.back().entry.payload.size();
 }
 
-void log_tail::trim(log_index applied, std::size_t bytes_max) {
-  for (; !items_.empty() && (first_ <= applied || size_bytes_ > bytes_max); first_ = next(first_)) {
+void unapplied_entries::trim(log_index applied, log_index written_end, std::size_t bytes_max) {
+  for (; !items_.empty() && first_ < written_end && (first_ <= applied || size_bytes_ > bytes_max);
+       first_ = next(first_)) {
     size_bytes_ -= items_.front().entry.payload.size();
     items_.pop_front();
   }
 }
 
-log_tail::item* log_tail::find(log_index index) {
+const unapplied_entries::item* unapplied_entries::find(log_index index) const {
   return index >= first_ && index < end() ? &items_[value(index) - value(first_)] : nullptr;
 }
 
