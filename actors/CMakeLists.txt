@@ -37,8 +37,8 @@ signet_merge_directories(signet_decisions bots dispatch queries records schedule
 signet_merge_directories(signet_upkeep actors ${upkeep_directories})
 signet_merge_directories(signet_actors bots bridge files hosting http listeners process queries requests sandbox security)
 signet_merge_directories(signet_actors session delivery fanout links push replica sender tracing)
-signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp tl/expected.hpp)
+signet_precompile(signet_decisions capnp/message.h nlohmann/json.hpp expected)
 foreach(target IN ITEMS signet_upkeep signet_actors)
   signet_precompile(${target} caf/actor_system.hpp caf/event_based_actor.hpp caf/scoped_actor.hpp caf/send.hpp caf/stateful_actor.hpp
-    caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h tl/expected.hpp)
+    caf/typed_event_based_actor.hpp capnp/message.h nlohmann/json.hpp spdlog/spdlog.h expected)
 endforeach()

@@ -50,30 +50,30 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   keep_freed_buffers();
   auto s = std::make_unique<state>(settings);
   if (auto made = make_private_directory(settings.data); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
 
   // 1. the node's own key, and the store
   const auto how = replica_options_from(settings);
   auto standing = storage::replica_store::founded(settings.data, settings.encrypted_by);
   if (!standing)
-    return tl::make_unexpected(standing.error());
+    return std::unexpected(standing.error());
   if (!*standing && !options.found_if_absent)
     return fail(ec::configuration, "no store in " + settings.data.string() +
                                      "; create one with: signet node init --config FILE --name " + settings.name);
   if (*standing)
     if (auto good = check_restored(settings); !good)
-      return tl::make_unexpected(good.error());
+      return std::unexpected(good.error());
   auto key = load_node_key(settings, !*standing);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   s->key = std::make_shared<const signing_key>(std::move(*key));
   auto sealing_key = settings.keys().load_or_make("sealing.seed");
   if (!sealing_key)
-    return tl::make_unexpected(sealing_key.error());
+    return std::unexpected(sealing_key.error());
   s->sealing_key = std::make_shared<const signing_key>(std::move(*sealing_key));
   if (!*standing)
     if (auto founded = found_alone(settings); !founded)
-      return tl::make_unexpected(founded.error());
+      return std::unexpected(founded.error());
   storage::replicator_options replicating;
   replicating.store = how;
   replicating.store.tail_bytes = test_value("SIGNET_TEST_TAIL_BYTES", 8U << 20);
@@ -90,20 +90,20 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   replicating.files = [at = s.get()](const storage::file_guard_request& asked) { return at->files->judge(asked, at->store->store(), at->clock->steady()); };
   auto opened = storage::replicator::open(replicating, system_clock().steady(), system_clock().wall());
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   s->store = std::move(*opened);
   s->cluster = s->store->picture().cluster;
   s->door.joining = s->store->joining();
   if (const auto* own = settings.own(); own && !own->link.empty()) {
     auto link_key = load_link_key(settings);
     if (!link_key)
-      return tl::make_unexpected(link_key.error());
+      return std::unexpected(link_key.error());
     s->peers = std::make_unique<peering>(settings, s->cluster, replicating.process);
     s->peers->listen(aside::signal, [to = s->signals](const std::string&, bytes_view signal, const link_credit_ptr&) { to->pass_on(signal); });
     s->files->listen_to(*s->peers);
     listen_for_bots(*s->peers, s->bot_runners);
     if (auto opened_port = s->peers->open(*link_key); !opened_port)
-      return tl::make_unexpected(opened_port.error());
+      return std::unexpected(opened_port.error());
   } else if (s->store->picture().role != raft::role::leader) {
     return fail(ec::configuration, "the store in " + settings.data.string() + " belongs to a cluster of several nodes; set nodes." +
                                      settings.name + ".link");
@@ -112,10 +112,10 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     s->disk_watch = std::make_unique<store_watch>(s->store->store(), settings.data,
                                                   std::chrono::seconds{settings.storage.look_through_every_s});
   if (auto marked = remember_founding(settings, s->cluster); !marked)
-    return tl::make_unexpected(marked.error());
+    return std::unexpected(marked.error());
   auto note = storage::read_restore_note(settings.data);
   if (!note)
-    return tl::make_unexpected(note.error());
+    return std::unexpected(note.error());
   const auto log_time = storage::read_applied(s->store->store().read()).last_time;
   auto restore_time = *note ? (*note)->time : wall_ms{};
   if (settings.nodes.size() > 1)  // the clock may have been corrected since; a single node asks its operator about that
@@ -130,15 +130,15 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   // 2. the secret of the cluster, and from it the keys of the bots
   if (settings.nodes.size() <= 1)  // a node alone, founded before there was a secret
     if (auto secret = load_or_make_cluster_secret(settings.keys(), system_random()); !secret)
-      return tl::make_unexpected(secret.error());
+      return std::unexpected(secret.error());
   if (auto loaded = load_trusted_bots(settings.trusted_bots, s->trusted); !loaded)
-    return tl::make_unexpected(loaded.error());
+    return std::unexpected(loaded.error());
   for (const auto& bot : s->wanted_bots()) {
     auto here = find_bot_identity(settings.keys(), bot);
     if (here)
       s->hosted.push_back({bot, here->who});
     else if (here.error().code != ec::not_found)
-      return tl::make_unexpected(here.error());
+      return std::unexpected(here.error());
   }
 
   // 3. the actors; the last of them listens
@@ -152,7 +152,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   auto out = std::unique_ptr<node>(new node(std::move(s)));  // from here on its destructor stops the actors
   out->lacks_invitations_ = lacks_invitations;
   if (auto listening = out->state_->door.wait_for_first(); !listening)
-    return tl::make_unexpected(listening.error());
+    return std::unexpected(listening.error());
 
   auto* at = out->state_.get();
   // A restored node that stands alone is mostly done at once, and can then say where it listens.
@@ -161,7 +161,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   // 4. the operator's window
   auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, node_routes(at->running()));
   if (!admin)
-    return tl::make_unexpected(admin.error());
+    return std::unexpected(admin.error());
   at->admin = std::move(*admin);
   if (!settings.admin_listen.empty())
     at->links.set_listener(parse_endpoint(settings.admin_listen)->host, at->admin->port());

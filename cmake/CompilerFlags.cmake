@@ -16,21 +16,23 @@ function(signet_optimise_for_size)
   endforeach()
 endfunction()
 
+# In Boost 1.74, BOOST_TEST with a message fails -Wconversion.
+set(without_boost_test "$<NOT:$<IN_LIST:BOOST_TEST_DYN_LINK,$<TARGET_PROPERTY:COMPILE_DEFINITIONS>>>")
+
 add_library(signet_flags INTERFACE)
-target_include_directories(signet_flags INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/schema")
+target_include_directories(signet_flags INTERFACE "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}/schema" "${PROJECT_SOURCE_DIR}/cmake/include")
 target_compile_options(signet_flags INTERFACE
   -Wall -Wextra -Wpedantic $<$<BOOL:${PROJECT_IS_TOP_LEVEL}>:-Werror> -Wformat=2 -Werror=format-security
-  $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor -Woverloaded-virtual -Wconversion -Wno-sign-conversion>
+  $<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor -Woverloaded-virtual $<${without_boost_test}:-Wconversion> -Wno-sign-conversion>
   -fno-strict-overflow -fstack-protector-strong -fno-omit-frame-pointer
   -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 target_compile_definitions(signet_flags INTERFACE SIGNET_VERSION="${PROJECT_VERSION}" _GLIBCXX_ASSERTIONS BOOST_ALL_NO_LIB
   $<$<BOOL:${SIGNET_TEST_HOOKS}>:SIGNET_TEST_HOOKS=1>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC 12 reports false positives of these three inside inlined library code at -O2.
+  # GCC reports false positives of these inside inlined library code at -O2.
   target_compile_options(signet_flags INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-restrict>)
-  # GCC 12 can merge loads of two members of a union, and then move the load across a store to one of them. With
-  # result<std::vector<T>>, this freed the text of an error twice. Such a move relies on type-based alias analysis.
+  # With type-based alias analysis, GCC has moved a load from a union across a store to another member, and so freed memory twice.
   target_compile_options(signet_flags INTERFACE -fno-strict-aliasing)
   # The libraries are position-independent but static, so nothing can replace their functions, and GCC may inline them.
   target_compile_options(signet_flags INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-fno-semantic-interposition>)
@@ -45,12 +47,6 @@ if(SIGNET_SANITIZE)
   set(sanitize -fsanitize=${SIGNET_SANITIZE} -fno-sanitize=null -fno-sanitize-recover=undefined)
   add_compile_options(${sanitize})
   add_link_options(${sanitize})
-  if(SIGNET_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT SIGNET_FUZZ)
-    # Both are GCC's defaults. The SDK forwards operator new to the next shared library, which must be the sanitizer's.
-    add_compile_definitions(__SANITIZE_ADDRESS__)
-    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-runtime-dir OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
-    add_link_options(-shared-libasan -Wl,-rpath,${runtime})
-  endif()
 else()
   target_compile_options(signet_flags INTERFACE
     -fstack-clash-protection $<$<CXX_COMPILER_ID:GNU>:-ftrivial-auto-var-init=zero>
@@ -58,10 +54,12 @@ else()
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     target_compile_options(signet_flags INTERFACE -fcf-protection=full)
   endif()
-  add_link_options(-pie -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code)
-  add_link_options($<$<CXX_COMPILER_ID:Clang>:-Wno-unused-command-line-argument>)  # -pie does not apply to static bots and modules
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code)
 endif()
 if(SIGNET_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)
+  # Clang must take the standard library of GCC 16, which need not be where it looks.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_directory)
+  add_compile_options(-fsanitize=fuzzer-no-link --gcc-install-dir=${gcc_directory})
+  add_link_options(--gcc-install-dir=${gcc_directory})
 endif()
-set(ignored "${CMAKE_TOOLCHAIN_FILE}")  # otherwise CMake warns that it is unused whenever a preset is configured again

@@ -1,5 +1,12 @@
 # cmake --install BUILD --prefix DIR installs all three components: node, service, and sdk (InstallSdk.cmake).
 install(TARGETS signet RUNTIME COMPONENT node)
+# Debian's C++ runtime is older than the compiler's, so the program brings its own. Debian's libraries work with either.
+set_target_properties(signet PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/signet")
+foreach(library IN ITEMS libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-file-name=${library} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
+  file(REAL_PATH "${path}" path)
+  install(FILES "${path}" DESTINATION lib/signet RENAME ${library} COMPONENT node)
+endforeach()
 install(TARGETS bot_room RUNTIME DESTINATION lib/signet COMPONENT node)
 install(FILES tools/install/signet.bash DESTINATION share/bash-completion/completions RENAME signet COMPONENT node)
 install(FILES tools/install/_signet DESTINATION share/zsh/site-functions COMPONENT node)

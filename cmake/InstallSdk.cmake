@@ -25,6 +25,7 @@ install_sdk(lib/cmake/Signet "${package}/SignetConfig.cmake" "${package}/SignetC
 file(GLOB headers CONFIGURE_DEPENDS bots/sdk/signet/*.hpp bots/testing/signet/*.hpp clients/cpp/signet/*.hpp)
 install_sdk(include/signet/signet ${headers} bots/sdk/signet/dialogue.capnp
   "${PROJECT_BINARY_DIR}/schema/bots/sdk/signet/dialogue.capnp.h")
+install_sdk(include/signet/kj cmake/include/kj/string.h)
 install_sdk(include/signet/messages messages/bytes.hpp messages/ids.hpp)
 install(DIRECTORY bots/template/ DESTINATION share/signet/template USE_SOURCE_PERMISSIONS COMPONENT sdk)
 install(DIRECTORY bots/python/signet_bot bots/python/signet_testing DESTINATION lib/python3/dist-packages COMPONENT sdk

@@ -52,7 +52,7 @@ status backup_job::back_up(bool even_if_unchanged) {
   const auto own = home_.load_key();
   const auto accounts = own.and_then([&](const signing_key&) { return gather_accounts(home_); });
   if (!accounts)
-    return tl::make_unexpected(accounts.error());
+    return std::unexpected(accounts.error());
   const auto contents = hash(label::backup, as_bytes(accounts->text));
   if (contents == saved_ && !even_if_unchanged)
     return {};
@@ -61,7 +61,7 @@ status backup_job::back_up(bool even_if_unchanged) {
   return target.and_then([&](const auto&) { return encrypt_accounts(*accounts, *plan_.key); })
       .and_then(
           [&](const bytes& document) { return add_backup(*target, own->public_half(), document, log_cleanup_failure); })
-      .map([&](const std::string& url) {
+      .transform([&](const std::string& url) {
         spdlog::info("backup_saved accounts={}{}", accounts->count, log_field("location", url));
         saved_ = contents;
         due_ = clock::now() + plan_.interval;

@@ -82,7 +82,7 @@ std::chrono::milliseconds cluster_watch::step() {
     note_refusal(polled.error());
     return retry_delay(polled.error(), refusals_, system_random());
   }
-  publish(polled.map_error([](const error& why) {
+  publish(polled.transform_error([](const error& why) {
     return error{ec::unavailable, "no node with a quorum can be used: " + reason_of(why)};
   }));
   if (polled && connection_) {
@@ -103,7 +103,7 @@ status cluster_watch::log_in_and_poll() {
       return {};
     auto opened = account_connection::open(access_, config->name);
     if (!opened)
-      return tl::make_unexpected(opened.error());
+      return std::unexpected(opened.error());
     connection_ = std::move(*opened);
     subscribed_generation_ = 0;
     next_erasure_check_ = {};
@@ -135,7 +135,7 @@ status cluster_watch::probe(client_core::client& node) {
   next_probe_ = in(probe_period);
   const auto answer = node.ask_json("readers", nlohmann::json::object());
   const bool is_silent = !answer && (answer.error().code == ec::unknown_outcome || answer.error().code == ec::io);
-  return is_silent ? tl::make_unexpected(answer.error()) : status{};
+  return is_silent ? std::unexpected(answer.error()) : status{};
 }
 
 void cluster_watch::check_accounts() {

@@ -25,7 +25,7 @@ result<std::set<permalink>> find_unknown(client_core::client& node, std::set<per
       asked.push_back(each->hex());
     auto answer = node.ask_json("readers", {{"people", asked}});
     if (!answer)
-      return tl::make_unexpected(answer.error());
+      return std::unexpected(answer.error());
     const auto before = people.size();
     for (const auto& each : read_json<std::vector<person_answer>>(answer->fields["people"]))
       if (const auto who = permalink::parse(each.who);
@@ -77,7 +77,7 @@ status erasure_check::run(client_core::client& node) {
   for (const auto& each : accounts)
     people.insert(permalink_of(*each));
 
-  return find_unknown(node, std::move(people), shared_).map([&](const std::set<permalink>& unknown) {
+  return find_unknown(node, std::move(people), shared_).transform([&](const std::set<permalink>& unknown) {
     std::erase_if(lanes, [&](const lane_address& each) { return !unknown.contains(each.recipient); });
     erase_recipients(lanes, accounts);
     std::erase_if(accounts, [&](const account_config_ptr& each) { return !unknown.contains(permalink_of(*each)); });

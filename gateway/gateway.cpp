@@ -58,7 +58,7 @@ result<bridge_settings> bridge_settings_for(const gateway_settings& from) {
       continue;
     const auto at = find_listener(scheme_of(kind), address);
     if (!at)
-      return tl::make_unexpected(at.error());
+      return std::unexpected(at.error());
     out.listeners.push_back(
         {kind, at->host, at->port, from.certificate, from.key, origins, "--" + std::string{scheme_of(kind)}});
   }
@@ -151,11 +151,12 @@ status running_gateway::state::load_certificate() {
     return {};
   if (settings.certificate.empty() || settings.key.empty())
     return fail(ec::configuration, "a listener with TLS needs --certificate FILE and --key FILE");
-  return tls_context::load(settings.certificate, settings.key).map([&](std::shared_ptr<const tls_context> loaded) {
-    certificate = loaded;
-    if (http)
-      http->set_certificate(std::move(loaded));
-  });
+  return tls_context::load(settings.certificate, settings.key)
+      .transform([&](std::shared_ptr<const tls_context> loaded) {
+        certificate = loaded;
+        if (http)
+          http->set_certificate(std::move(loaded));
+      });
 }
 
 status running_gateway::state::listen_for_mqtt() {
@@ -182,9 +183,9 @@ status running_gateway::state::listen_for_http() {
     if (address.empty())
       continue;
     const auto at = find_listener(scheme, address);
-    const auto port = at ? http->listen(*at, scheme == "https", "--" + scheme) : tl::make_unexpected(at.error());
+    const auto port = at ? http->listen(*at, scheme == "https", "--" + scheme) : std::unexpected(at.error());
     if (!port)
-      return tl::make_unexpected(port.error());
+      return std::unexpected(port.error());
     urls.push_back(url_of(scheme, at->host, *port));
   }
   http->start();
@@ -225,21 +226,21 @@ running_gateway::~running_gateway() = default;
 result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings settings) {
   for (const auto& url : settings.access.urls)
     if (const auto parsed = client_core::parse_node_url(url); !parsed)
-      return tl::make_unexpected(parsed.error());
+      return std::unexpected(parsed.error());
   const auto& home = settings.access.home;
   auto disk = std::make_unique<threaded_store>();
   const auto opened = home.make_directories().and_then([&] { return disk->open(home.store()); });
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   std::error_code left_over;
   std::filesystem::remove_all(home.spool(), left_over);
   auto started = std::make_unique<state>(std::move(settings), std::move(disk));
   return started->load_certificate()
-      .map([&] { started->start_actors(); })
+      .transform([&] { started->start_actors(); })
       .and_then([&] { return started->listen_for_mqtt(); })
       .and_then([&] { return started->listen_for_http(); })
-      .map([&] { started->start_backups(); })
-      .map([&] { return std::unique_ptr<running_gateway>{new running_gateway{std::move(started)}}; });
+      .transform([&] { started->start_backups(); })
+      .transform([&] { return std::unique_ptr<running_gateway>{new running_gateway{std::move(started)}}; });
 }
 
 std::vector<std::string> running_gateway::listening() const { return state_->urls; }

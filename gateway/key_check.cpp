@@ -8,7 +8,7 @@ namespace {
 /// An identity that the cluster does not know is left to the check for erasures.
 result<bool> needs_announcement(const client_core::own_identity& who, const std::string& privacy,
                                 client_core::client& node) {
-  return node.ask_json("readers", {{"people", {who.who().hex()}}}).map([&](const auto& answer) {
+  return node.ask_json("readers", {{"people", {who.who().hex()}}}).transform([&](const auto& answer) {
     const nlohmann::json& fields = answer.fields;
     const auto& person = fields.at("people").at(0);
     const wall_ms stale_before{fields.value("stale_before_ms", std::uint64_t{0})};
@@ -32,7 +32,7 @@ status log_in_and_announce(account_connection& connection, const std::string& pr
   const auto done = connection.nodes.run([&](client_core::client& node) {
     return client_core::announce_for_privacy(connection.where, connection.who, node, privacy);
   });
-  return done.map_error([&](const error& why) {
+  return done.transform_error([&](const error& why) {
     connection.warn("the encryption key of this account is not announced: " + render(why));
     return why;
   });
@@ -55,7 +55,7 @@ status key_check::step(client_core::client& node) {
     const auto connection = account_connection::open(access_, config->name);
     const auto is_needed = connection ? needs_announcement((*connection)->who, config->settings.privacy, node) : false;
     if (!is_needed)
-      return tl::make_unexpected(is_needed.error());
+      return std::unexpected(is_needed.error());
     if (!*is_needed)
       continue;
     if (const auto announced = log_in_and_announce(**connection, config->settings.privacy); !announced) {

@@ -55,7 +55,7 @@ row about(ec code) {
 std::string_view describe(ec code) { return about(code).sentence; }
 std::string_view name(ec code) { return about(code).name; }
 
-tl::unexpected<error> fail_with_errno(const std::string& doing, int number) {
+std::unexpected<error> fail_with_errno(const std::string& doing, int number) {
   return fail(ec::io, doing + ": " + std::generic_category().message(number),
               number == ENOSPC || number == EDQUOT ? error_cause::no_space : error_cause::unspecified);
 }

@@ -4,9 +4,9 @@
 // Errors of the world are values. Outcomes of messages (accepted, gap, fork…) are not errors: see outcome.hpp.
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace signet {
 
@@ -90,22 +90,22 @@ struct error {
 std::string render(const error& what);
 
 template <class T>
-using result = tl::expected<T, error>;
+using result = std::expected<T, error>;
 /// Success, or why not.
 using status = result<void>;
 
-inline tl::unexpected<error> fail(ec code, std::string context = {}, error_cause cause = error_cause::unspecified) {
-  return tl::make_unexpected(error{code, std::move(context), cause});
+inline std::unexpected<error> fail(ec code, std::string context = {}, error_cause cause = error_cause::unspecified) {
+  return std::unexpected(error{code, std::move(context), cause});
 }
 /// The same failure with another context.
-inline tl::unexpected<error> fail(const error& original, std::string context) {
+inline std::unexpected<error> fail(const error& original, std::string context) {
   return fail(original.code, std::move(context), original.cause);
 }
 /// For a context that is a complete statement, such as "cannot read photo.jpg: no such file".
-inline tl::unexpected<error> fail_explained(ec code, std::string context) {
+inline std::unexpected<error> fail_explained(ec code, std::string context) {
   return fail(code, std::move(context), error_cause::explained);
 }
 /// A failed system call, with the code io: "`doing`: the text of the errno value".
-tl::unexpected<error> fail_with_errno(const std::string& doing, int number);
+std::unexpected<error> fail_with_errno(const std::string& doing, int number);
 
 } // namespace signet

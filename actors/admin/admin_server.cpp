@@ -309,7 +309,7 @@ status listen_on(listener<local>& window, const std::filesystem::path& socket) {
 status listen_on(listener<tcp>& window, const std::string& listen) {
   auto where = parse_listener(listen);
   if (!where)
-    return tl::make_unexpected(where.error());
+    return std::unexpected(where.error());
   beast::error_code problem;
   const tcp::endpoint at(asio::ip::make_address(where->host), where->port);
   window.acceptor.open(at.protocol(), problem);
@@ -331,13 +331,13 @@ result<std::unique_ptr<admin_server>> admin_server::start(const std::filesystem:
   s->routes = std::move(routes);
   if (!listen.empty()) {
     if (const auto listens = listen_on(s->outside, listen); !listens)
-      return tl::make_unexpected(listens.error());
+      return std::unexpected(listens.error());
     s->port = s->outside.acceptor.local_endpoint().port();
     s->outside.run();
   }
   if (!socket.empty()) {
     if (const auto listens = listen_on(s->inside, socket); !listens)
-      return tl::make_unexpected(listens.error());
+      return std::unexpected(listens.error());
     s->path = socket;
     s->inside.run();
   }

@@ -69,7 +69,7 @@ public:
     admin::dispatcher request{body};
     const auto named = request.read<api::bot_request>();
     if (!named)
-      return tl::make_unexpected(named.error());
+      return std::unexpected(named.error());
     name_ = named->bot;
     may_use_reserve_ = !may_write_much(request.action());
     request.on(api::list, &answering::list, this)
@@ -246,7 +246,7 @@ private:
   }
 
   result<api::invocation_contents> contents(const admin::invocations::show_request& asked) {
-    return find_last_turn(txn_, who_, asked.record).map([&](const last_turn& last) {
+    return find_last_turn(txn_, who_, asked.record).transform([&](const last_turn& last) {
       return read_invocation_contents(txn_, who_, last);
     });
   }
@@ -280,7 +280,7 @@ private:
       return plan_retry(with, {asked.letter, *letter}, {.cancels = cancels, .is_forced = asked.force});
     });
     if (!orders)
-      return tl::make_unexpected(
+      return std::unexpected(
           explain_refused_retry(orders.error(), subject + " cannot be " + (cancels ? "cancelled" : "retried"), target));
     result<api::applied> out;
     for (const auto& each : *orders)
@@ -293,14 +293,14 @@ private:
     if (why.code == ec::behind)
       return why;
     if (why.code == ec::configuration)
-      return fail(why.code, refusal + ": " + why.context).value();
+      return fail(why.code, refusal + ": " + why.context).error();
     if (why.code == ec::not_authorized)
-      return fail_explained(ec::version_conflict, refusal + ": " + why.context).value();
+      return fail_explained(ec::version_conflict, refusal + ": " + why.context).error();
     const auto advice = why.context.ends_with(unproven_step_order) ? advice_for_shared_names : api::advice_for_mismatch;
     return fail_explained(ec::version_conflict, refusal + " on release " + to_string(target) + ": " + why.context +
                                                     "; " + std::string{advice} +
                                                     ". If the handler has already compensated, drop the letter")
-        .value();
+        .error();
   }
 
   template <class Check>
@@ -331,7 +331,7 @@ private:
       else if (const auto done = propose(bot_ordered_entry(order), "this invocation has ended"))
         ++out.moved;
       else if (done.error().code != ec::not_found)
-        return tl::make_unexpected(done.error());
+        return std::unexpected(done.error());
       out.after = user.hex();
     }
     out.after.reset();
@@ -355,10 +355,10 @@ private:
     const auto move_all = [&]() -> result<api::applied> {
       if (asked.force)
         return propose(bot_ordered_entry(order), "these invocations have ended");
-      return move_checked(users, order, out).map([] { return api::applied{}; });
+      return move_checked(users, order, out).transform([] { return api::applied{}; });
     };
     const auto done = asked.after.empty() ? once_loaded({name_, row->program, row->manifest}, move_all) : move_all();
-    return done.map([&](const auto&) { return out; });
+    return done.transform([&](const auto&) { return out; });
   }
 
   result<api::applied> cancel(const api::control_request& asked) {
@@ -373,7 +373,7 @@ private:
       order.what = bot_order_given::kind::interrupt;
     const auto answer = propose_and_wait(*route_.system, route_.replica, bot_ordered_entry(order), true);
     return answer.and_then([&](const entry_result& applied) {
-      return explain_cancellation(route_.store->read(), who_, user, applied.code).map([&] {
+      return explain_cancellation(route_.store->read(), who_, user, applied.code).transform([&] {
         return api::applied{.index = value(applied.index), .epoch = applied.epoch};
       });
     });
@@ -432,7 +432,7 @@ private:
       return rollback_content(cluster, name, order.step, index);
     });
     if (!signed_by)
-      return tl::make_unexpected(signed_by.error());
+      return std::unexpected(signed_by.error());
     auto done = once_loaded({name, row->program, row->manifest},
                             [&] { return say(bot_ordered_entry(order), "release " + to_string(index)); });
     if (done)
@@ -453,7 +453,7 @@ private:
       return fail(ec::not_leader, "the cluster is not bootstrapped yet");
     const auto bot = find_bot_identity(route_.keys, name);
     if (!bot)
-      return tl::make_unexpected(bot.error());
+      return std::unexpected(bot.error());
     if (what.step == 0)
       what.step = storage::read_charter(txn_, bot->who).steps + 1;
     what.signer = bot->keys.sign.public_half();
@@ -516,7 +516,7 @@ private:
   result<api::applied> store_and_deploy(const bot_deployment& what) {
     const auto submit = [&] { return say(bot_deployed_entry(what), "the program, or its signature"); };
     const auto store_chunk = [&](const program_part& part) {
-      return propose(program_stored_entry(part), "the program").map([](const api::applied&) {});
+      return propose(program_stored_entry(part), "the program").transform([](const api::applied&) {});
     };
     auto done = submit();
     if (!done && done.error().code == ec::not_found)
@@ -535,7 +535,7 @@ private:
     if (!data || part.program.is_zero())
       return fail(ec::configuration, "a program chunk needs the fields program and data");
     part.data = std::move(*data);
-    return route_.uploads->add(part, route_.clock->steady()).map([] { return api::applied{}; });
+    return route_.uploads->add(part, route_.clock->steady()).transform([] { return api::applied{}; });
   }
 
   result<api::applied> deploy(const api::deploy_request& asked) {
@@ -558,7 +558,7 @@ private:
     }
     auto bot = find_bot_identity(route_.keys, what.name);
     if (!bot)
-      return tl::make_unexpected(bot.error());
+      return std::unexpected(bot.error());
     if (storage::is_removal_unfinished(txn_, bot->who))
       return fail(ec::configuration,
                   "the removal of " + what.name + " was interrupted; finish it first: signet bot remove " + what.name);
@@ -567,7 +567,7 @@ private:
     if (const auto signed_by = sign(what, what.name, asked.owner,
                                     [&](const cluster_id& cluster) { return deployment_content(cluster, what); });
         !signed_by)
-      return tl::make_unexpected(signed_by.error());
+      return std::unexpected(signed_by.error());
     auto done = once_loaded({what.name, what.program, what.manifest}, [&] { return store_and_deploy(what); });
     if (done) {
       done->bot = what.bot.hex();
@@ -579,7 +579,7 @@ private:
   result<api::applied> propose(bytes entry, const std::string& about) {
     const auto answer = propose_and_wait(*route_.system, route_.replica, std::move(entry), may_use_reserve_);
     if (!answer)
-      return tl::make_unexpected(answer.error());
+      return std::unexpected(answer.error());
     if (answer->code != ec::ok)
       return fail(answer->code, about);
     return api::applied{.index = value(answer->index), .epoch = answer->epoch};

@@ -102,7 +102,7 @@ result<admin::files::census_answer> abandon_bucket(const running_node& at, const
   while (done && storage::read_file_bucket(at.store.read()).location == bucket.location)
     done = propose_applied(
         at, file_bucket_entry({.what = file_bucket_change::kind::location_abandoned, .setting = bucket.changed}));
-  return done.map([&] {
+  return done.transform([&] {
     return admin::files::census_answer{
         .done = true, .left = admin::files::abandoned_location{bucket.location, objects, files.stored.count}};
   });

@@ -42,7 +42,7 @@ result<std::string> ask_cluster(const running_node& at, const std::string& body)
   result<std::string> out = fail(ec::unknown_outcome, "the replica did not answer in time");
   self->request(replica, cluster_request_timeout, operator_asked{body})
       .receive([&](const std::string& answer) { out = with_zones(at, answer); },
-               [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
+               [&](const caf::error& why) { out = std::unexpected(from_caf(why)); });
   return out;
 }
 

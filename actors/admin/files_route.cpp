@@ -59,7 +59,7 @@ result<admin::files::census_answer> accept_loss(const running_node& at, const st
     if (const auto applied =
             propose_and_wait(at.system, replica, file_changed_entry({file_change::kind::lost, each}), true);
         !applied)
-      return tl::make_unexpected(applied.error());
+      return std::unexpected(applied.error());
   const admin::files::recorded_loss loss{.recorded = lost.named.size(), .remaining = lost.count - lost.named.size()};
   return admin::files::census_answer{.done = true, .loss = loss};
 }
@@ -78,7 +78,7 @@ result<std::string> acquire_for_files(const running_node& at, const std::string&
   auto bucket = storage::s3::client::open(location, bucket_variables(at.settings.s3),
                                           {.attempts = 1, .stall_timeout = std::chrono::seconds{2}});
   if (!bucket)
-    return tl::make_unexpected(bucket.error());
+    return std::unexpected(bucket.error());
   const auto url = bucket->where().url_of();
   const auto known = storage::read_file_bucket(at.store.read());
   if (url.size() > file_bucket_change::location_bytes_max || !is_clean_text(as_bytes(url), url.size()))
@@ -92,8 +92,8 @@ result<std::string> acquire_for_files(const running_node& at, const std::string&
   const storage::ownership_request asked{url == known.location ? known.epoch : 0, true, storage::head_marking::always};
   return storage::claimant_of(at.store, at.settings.data)
       .and_then([&](const storage::s3::claimant& who) { return storage::confirm_ownership(*bucket, who, asked); })
-      .map([&](std::uint64_t) { return std::string{url}; })
-      .map_error([](const error& why) {
+      .transform([&](std::uint64_t) { return std::string{url}; })
+      .transform_error([](const error& why) {
         return error{why.code == ec::io ? ec::unavailable : ec::configuration, why.context};
       });
 }
@@ -108,7 +108,7 @@ result<admin::files::file_location> move_files(const running_node& at, const adm
                             file_bucket_entry({.what = file_bucket_change::kind::moved, .location = to}), true);
   });
   if (!applied || applied->code != ec::ok)
-    return applied ? fail(applied->code, "another bucket still holds files") : tl::make_unexpected(applied.error());
+    return applied ? fail(applied->code, "another bucket still holds files") : std::unexpected(applied.error());
   return admin::files::file_location{url->empty() ? "local" : *url};
 }
 

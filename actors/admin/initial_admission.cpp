@@ -45,7 +45,7 @@ status record_admission_policy(const running_node& at) {
     return fail(ec::not_leader, "the cluster is still starting; try again");
   return propose_and_wait(at.system, caf::actor_cast<replica_actor>(at.child("replica")),
                           admission_policy_entry(at.settings, configured_policy(at.settings)), true)
-      .map([](const auto&) {});
+      .transform([](const auto&) {});
 }
 
 bool poll_admission_policy(const running_node& at, std::chrono::milliseconds waited) {

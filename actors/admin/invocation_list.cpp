@@ -73,7 +73,7 @@ result<admin::invocations::page> list_invocations(const storage::read_txn& txn, 
                                                   const admin::invocations::list_request& asked, wall_ms now) {
   const auto state = parse_invocation_state(asked.state);
   if (!state)
-    return tl::make_unexpected(state.error());
+    return std::unexpected(state.error());
   const auto start = list_position_of({});
   const auto after = asked.after.empty() ? start : from_base64url(asked.after).value_or(bytes{});
   if (after.size() != start.size())

@@ -35,9 +35,9 @@ result<admin::invocations::details> answer_invocation(const storage::environment
                                                       wall_ms now, const admin::invocations::show_request& asked) {
   const auto bot = find_deployed_bot(txn, asked.bot);
   if (!bot)
-    return tl::make_unexpected(bot.error());
+    return std::unexpected(bot.error());
   if (!asked.record.empty())
-    return find_last_turn(txn, *bot, asked.record).map([&](const last_turn& last) {
+    return find_last_turn(txn, *bot, asked.record).transform([&](const last_turn& last) {
       return admin::invocations::details{value(now), describe_finished_invocation(txn, *bot, last)};
     });
   const auto letter = storage::find_dead_letter(txn, *bot, asked.letter);
@@ -57,7 +57,7 @@ result<admin::invocations::details> answer_invocation(const storage::environment
 
 result<admin::invocations::actor_page> answer_actor_search(const storage::read_txn& txn,
                                                            const admin::invocations::list_request& asked) {
-  return find_deployed_bot(txn, asked.bot).map([&](const permalink& bot) {
+  return find_deployed_bot(txn, asked.bot).transform([&](const permalink& bot) {
     const auto page = list_actors(txn, bot, asked.kind, permalink::parse(asked.after).value_or(permalink{}));
     admin::invocations::actor_page out{.after = page.after};
     for (const auto& each : page.actors)

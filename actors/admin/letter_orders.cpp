@@ -77,7 +77,7 @@ result<std::vector<bot_order_given>> plan_retry_of_step(const release_check& wit
   const auto waiting = storage::read_open_work(with.store.read(), with.bot, user).suspended;
   if (waiting && waiting->release != with.target) {
     if (const auto checked = is_forced ? status{} : with.check_move(user); !checked)
-      return tl::make_unexpected(checked.error());
+      return std::unexpected(checked.error());
     out.push_back({with.bot, order_kind::move, value(with.target), user});
   }
   out.push_back({with.bot, order_kind::retry, letter.number, {}});
@@ -174,7 +174,7 @@ result<std::vector<bot_order_given>> plan_retry(const release_check& with, const
           asked.cancels || asked.is_forced ? std::nullopt : find_need_for_force(with.store, with.bot, letter))
     return fail(ec::not_authorized, *why);
   if (const auto checked = asked.is_forced ? status{} : with.check_retry(letter); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   const auto mode = asked.cancels ? retry_mode::cancel : asked.is_forced ? retry_mode::forced : retry_mode::plain;
   return std::vector<bot_order_given>{
       {with.bot, order_kind::retry, letter.number, {}, static_cast<std::uint64_t>(mode)}};

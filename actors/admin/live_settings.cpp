@@ -83,7 +83,7 @@ result<admin::settings::reloaded> live_settings::reload() {
     spdlog::error("not_reloaded problem=\"{}\" next=\"fix the configuration and reload again; the node keeps its "
                   "previous settings\"",
                   taken.error().context);
-    return tl::make_unexpected(taken.error());
+    return std::unexpected(taken.error());
   }
   const auto before = std::exchange(now_, std::move(next));
   apply_node_table(*written);

@@ -47,7 +47,10 @@ class page {
 public:
   void add(const char* name, const char* help, MetricType type, sample from, const char* label = nullptr,
            const std::string& label_value = {}) {
-    add(name, help, type, from, label ? std::vector<ClientMetric::Label>{{label, label_value}} : std::vector<ClientMetric::Label>{});
+    std::vector<ClientMetric::Label> labels;
+    if (label)
+      labels.push_back({label, label_value});
+    add(name, help, type, from, std::move(labels));
   }
   void add(const char* name, const char* help, MetricType type, sample from, std::vector<ClientMetric::Label> labels) {
     if (!from.value || !std::ranges::all_of(labels, may_be_a_label, &ClientMetric::Label::value))

@@ -29,12 +29,12 @@ namespace signet {
 namespace {
 
 /// The status of a running service as JSON, or why it did not answer.
-tl::expected<std::string, std::string> request_status(const running_node& at, const caf::actor& service) {
+std::expected<std::string, std::string> request_status(const running_node& at, const caf::actor& service) {
   caf::scoped_actor self(at.system);
-  tl::expected<std::string, std::string> out;
+  std::expected<std::string, std::string> out;
   self->request(service, status_timeout, status_asked{})
       .receive([&](const std::string& text) { out = text; },
-               [&](const caf::error& why) { out = tl::make_unexpected(supervision::describe(why)); });
+               [&](const caf::error& why) { out = std::unexpected(supervision::describe(why)); });
   return out;
 }
 

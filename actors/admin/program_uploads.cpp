@@ -66,7 +66,7 @@ status program_uploads::store(const storage::read_txn& txn, const digest& progra
                               std::chrono::milliseconds timeout) {
   const auto file = read(program);
   if (!file)
-    return tl::make_unexpected(file.error());
+    return std::unexpected(file.error());
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   for (std::uint32_t number = 0; number < program_parts_of(file->size()); ++number) {
     if (storage::get<storage::table::program_parts>(txn, {program, number}))

@@ -128,7 +128,7 @@ private:
 
   static status failure_of_target(const result<bots::turn_result>& run) {
     if (is_pending(run))
-      return tl::make_unexpected(run.error());
+      return std::unexpected(run.error());
     return refuse_release("the replay has failed: " + run.error().context);
   }
 
@@ -151,7 +151,7 @@ private:
       return {};
     const auto before = with_.run(work_.waiting->release, std::move(request));
     if (is_pending(before))
-      return tl::make_unexpected(before.error());
+      return std::unexpected(before.error());
     std::map<std::string_view, const bots::checked_operation*> recorded;
     if (before && !before->error && before->operations)
       for (const auto& each : *before->operations)
@@ -174,7 +174,7 @@ private:
       return refuse_release(*now->error);
     const auto before = run_turn(turn.release, turn);
     if (is_pending(before))
-      return tl::make_unexpected(before.error());
+      return std::unexpected(before.error());
     return compare_next_operations(before ? next_operations(*before) : std::nullopt, *now);
   }
 

@@ -76,7 +76,7 @@ result<admin::retention::change> propose_retention_change(const running_node& at
   const auto answer = replica ? propose_and_wait(at.system, replica, retention_entry(what), true)
                               : fail(ec::internal, "the replica is not running; check the node's log");
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   if (answer->code == ec::not_authorized)
     return fail(ec::configuration, "that is a bot; stop it with: signet bot pause NAME");
   if (answer->code == ec::unknown_identity)

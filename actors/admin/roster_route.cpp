@@ -57,7 +57,7 @@ admin::roster::state roster_state(const running_node& at, const permalink& who) 
 
 roster_answer show_roster(const running_node& at, const admin::roster::member_request& request) {
   const auto who = parse_member(request.who);
-  return who ? roster_answer{roster_state(at, *who)} : tl::make_unexpected(who.error());
+  return who ? roster_answer{roster_state(at, *who)} : std::unexpected(who.error());
 }
 
 result<std::vector<admin::roster::member>> list_members(const running_node& at,
@@ -109,7 +109,7 @@ roster_answer authorize_gateway(const running_node& at, bool is_authorized,
                 "the key of a gateway has 64 hexadecimal digits; print it there with: signet gateway key");
   const auto answer = propose_for_roster(at, gateway_changed_entry({*key, is_authorized}));
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   if (answer->code == ec::not_found)
     return fail(answer->code, "no gateway has this key; signet member gateways lists them");
   if (answer->code != ec::ok)
@@ -122,10 +122,10 @@ roster_answer authorize_gateway(const running_node& at, bool is_authorized,
 roster_answer propose_roster_change(const running_node& at, roster_change what) {
   what.node = at.settings.name;
   if (const auto first = record_admission_policy(at); !first)
-    return tl::make_unexpected(first.error());
+    return std::unexpected(first.error());
   const auto answer = propose_for_roster(at, roster_changed_entry(what));
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   switch (answer->code) {
     case ec::ok: break;
     case ec::already_exists: return fail(answer->code, "this invitation word has been used before; choose another");
@@ -174,13 +174,13 @@ roster_answer withdraw_invitation(const running_node& at, const admin::roster::w
 roster_answer change_member(const running_node& at, roster_change::kind what,
                             const admin::roster::member_request& request) {
   const auto who = parse_member(request.who);
-  return who ? propose_roster_change(at, {.what = what, .who = *who}) : tl::make_unexpected(who.error());
+  return who ? propose_roster_change(at, {.what = what, .who = *who}) : std::unexpected(who.error());
 }
 
 roster_answer set_quotas(const running_node& at, const admin::roster::quota_request& request) {
   const auto who = parse_member(request.who);
   if (!who)
-    return tl::make_unexpected(who.error());
+    return std::unexpected(who.error());
   auto limits = who->is_zero() ? storage::read_roster_rules(at.store.read()).limits
                                : storage::read_person(at.store.read(), *who).limits;
   for (std::size_t i = 0; i < quota_fields.size(); ++i)

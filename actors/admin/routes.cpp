@@ -108,7 +108,7 @@ result<std::string> without_body(const running_node& at, const std::string&) {
 template <auto Handler>
 result<std::string> if_serving(const running_node& at, const std::string& body) {
   if (query_replica(at).role == "removed")
-    return tl::make_unexpected(admin::cluster::removed_node_error());
+    return std::unexpected(admin::cluster::removed_node_error());
   if (!at.listeners.joining && storage::find_level(at.store.read()) < storage::level_served_min)
     return fail(ec::not_leader, "this node is not serving yet; signet status says what it is waiting for");
   return Handler(at, body);

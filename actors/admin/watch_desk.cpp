@@ -48,7 +48,7 @@ result<admin::watchers::permission> say(const watch_desk& desk, const std::strin
     what.signature = desk.key->sign(label::grant, grant_content(*cluster, what));
     const auto answer = propose_and_wait(*desk.system, desk.replica, watch_granted_entry(what), revokes);
     if (!answer)
-      return tl::make_unexpected(answer.error());
+      return std::unexpected(answer.error());
     if (answer->code == ec::ok)
       return permission_of(who, ends, answer->index);
     if (answer->code == ec::unknown_identity)

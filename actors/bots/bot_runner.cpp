@@ -241,7 +241,7 @@ void bot_state::carry_out(const propose_for_bot& order) {
   self_->request(services_.replica, services_.propose_timeout, propose_entry{order.entry})
     .then([this, number = order.number](const entry_result& answer) { feed(bot_answered{number, answer}); },
           [this, number = order.number](const caf::error& why) {
-            feed(bot_answered{number, tl::make_unexpected(from_caf(why))});
+            feed(bot_answered{number, std::unexpected(from_caf(why))});
           });
 }
 

@@ -65,7 +65,7 @@ std::string name_of(const listen_at& at) {
   return std::string{scheme_of(at.kind)} + "://" + host + ":" + std::to_string(at.port);
 }
 
-tl::unexpected<error> cannot_listen(const listen_at& at, const boost::system::error_code& problem) {
+std::unexpected<error> cannot_listen(const listen_at& at, const boost::system::error_code& problem) {
   const auto key = !at.setting.empty() ? at.setting.c_str()
                    : at.kind == channel_kind::tcp ? "listen.mqtt"
                    : at.kind == channel_kind::tls ? "listen.mqtts" : at.kind == channel_kind::ws ? "listen.ws"
@@ -148,7 +148,7 @@ status bridge::inside::open(std::size_t number) {
   const auto& at = all->settings.listeners[number];
   const auto where = parse_listener(at.address + ":" + std::to_string(at.port));
   if (!where)
-    return tl::make_unexpected(where.error());
+    return std::unexpected(where.error());
   const auto address = asio::ip::make_address(where->host);
   boost::system::error_code problem;
   auto shared = std::make_shared<listener_shared>();
@@ -157,7 +157,7 @@ status bridge::inside::open(std::size_t number) {
   if (at.kind == channel_kind::tls || at.kind == channel_kind::wss) {
     auto tls = tls_context::load(at.certificate, at.key);
     if (!tls)
-      return tl::make_unexpected(tls.error());
+      return std::unexpected(tls.error());
     shared->tls = *tls;
   }
   listeners.push_back(shared);
@@ -338,7 +338,7 @@ status bridge::reload(const bridge_settings& settings) {
       continue;
     auto tls = tls_context::load(settings.listeners.at(i).certificate, settings.listeners.at(i).key);
     if (!tls)
-      return tl::make_unexpected(tls.error());
+      return std::unexpected(tls.error());
     fresh.emplace_back(in.listeners[i].get(), std::move(*tls));
   }
   for (auto& [shared, tls] : fresh)

@@ -177,7 +177,7 @@ private:
   std::string problem_;
 };
 
-tl::unexpected<error> unusable(const std::string& what, const std::string& file, const std::string& advice) {
+std::unexpected<error> unusable(const std::string& what, const std::string& file, const std::string& advice) {
   return fail(ec::configuration, what + " " + file + " (" + openssl_reason() + "): " + advice);
 }
 
@@ -189,7 +189,7 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   if (certificate.empty() || key.empty())
     return fail(ec::configuration, "a TLS listener needs listen.certificate and listen.key (PEM files)");
   if (auto checked = check_pem_file_size(certificate).and_then([&] { return check_pem_file_size(key); }); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   auto out = std::make_shared<tls_context>();
   out->native_.reset(SSL_CTX_new(TLS_server_method()));
   auto* context = out->native();

@@ -98,12 +98,12 @@ void bot_file_access::serve(const job& asked) {
            request.method == "GET" ? path.string() + "." + std::to_string(asked.order.id) : path.string()});
   extend_loan(*what);
   if (const auto opened = what->open(); !opened)
-    return what->answer(tl::make_unexpected(opened.error()));
+    return what->answer(std::unexpected(opened.error()));
   if (request.method == "GET")
     return lend(what);
   const auto gathered = gather(*what);
   if (!gathered || !what->tree)
-    return what->answer(gathered.map([] { return std::string{}; }));
+    return what->answer(gathered.transform([] { return std::string{}; }));
   store(what);
 }
 
@@ -123,7 +123,7 @@ void bot_file_access::lend(const work_ptr& what) {
     const auto written = chunks.and_then(
         [&](const bytes& all) { return write_exactly(what->file, std::uint64_t{chunk_of(first)} * chunk_bytes, all); });
     if (!written)
-      return what->answer(tl::make_unexpected(written.error()));
+      return what->answer(std::unexpected(written.error()));
     what->block = first + count;
     go_on(&bot_file_access::lend, what);
   });
@@ -144,7 +144,7 @@ status bot_file_access::gather(work& what) {
                            return read_exactly(file, chunk * chunk_bytes,
                                                std::min<std::uint64_t>(chunk_bytes, size - chunk * chunk_bytes));
                          })
-      .map([&](file_tree tree) { what.tree = std::move(tree); });
+      .transform([&](file_tree tree) { what.tree = std::move(tree); });
 }
 
 void bot_file_access::store(const work_ptr& what) {
@@ -158,12 +158,12 @@ void bot_file_access::store(const work_ptr& what) {
                               .dump());
     }
     if (!standing)
-      return what->answer(tl::make_unexpected(standing.error()));
+      return what->answer(std::unexpected(standing.error()));
     handle_.post([what, &name, first = standing->held](file_service& service, bot_file_access& bot_access) {
       const auto put = what->tree->read(first, piece_blocks_max).and_then([&](const bytes& blocks) {
         return service.put(name.owner, name.id(), first, blocks);
       });
-      put ? bot_access.store(what) : what->answer(tl::make_unexpected(put.error()));
+      put ? bot_access.store(what) : what->answer(std::unexpected(put.error()));
     });
   });
 }

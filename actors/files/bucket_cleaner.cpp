@@ -67,7 +67,7 @@ void bucket_cleaner::delete_garbage() {
       bucket_queue::chores, link_.setting().location,
       [this, batch, epoch = link_.setting().epoch](storage::s3::client& used) {
         auto bucket = used.another(used.options()); // versioning may have been enabled since the last time
-        return link_.confirm(bucket, epoch, storage::head_marking::if_advanced).map([&] {
+        return link_.confirm(bucket, epoch, storage::head_marking::if_advanced).transform([&] {
           deletion out;
           for (std::size_t i = 0, failures = 0; i < batch.size() && failures < deletion_failures_max; ++i) {
             const auto done = storage::delete_object(bucket, batch[i]);
@@ -112,7 +112,7 @@ void bucket_cleaner::audit() {
         auto bucket = used.another(used.options());
         return link_.confirm(bucket, epoch, storage::head_marking::never)
             .and_then([&] { return storage::audit_bucket(bucket, ports_.disk, epoch, time); })
-            .map([&](const storage::bucket_audit& found) {
+            .transform([&](const storage::bucket_audit& found) {
               if (found.orphans.empty() && found.orphaned_uploads.empty())
                 return outcome{found, {}};
               return outcome{found, link_.confirm(bucket, epoch, storage::head_marking::if_advanced).and_then([&] {

@@ -67,7 +67,7 @@ void bucket_link::propose(const file_bucket_change& what, std::function<void(ec)
 result<std::uint64_t> bucket_link::find_epoch(storage::s3::client& bucket,
                                               const storage::ownership_request& asked) const {
   return storage::claimant_of(ports_.disk, data_)
-      .map_error([](const error& why) {
+      .transform_error([](const error& why) {
         return error{ec::not_authorized, why.context};
       })
       .and_then([&](const storage::s3::claimant& who) { return storage::confirm_ownership(bucket, who, asked); });
@@ -93,7 +93,7 @@ void bucket_link::probe() {
         if (const auto saved = is_first ? save_access(data_, workers_.access(), bucket.where().bucket) : status{};
             !saved)
           spdlog::warn("file_bucket_note_failed reason=\"{}\"", render(saved.error()));
-        return find_epoch(bucket, asked).map([&](std::uint64_t epoch) {
+        return find_epoch(bucket, asked).transform([&](std::uint64_t epoch) {
           const auto is_locked = [&](bool is_versioned) { return is_versioned ? bucket.has_object_lock() : false; };
           const auto locked = is_first ? bucket.is_versioned().and_then(is_locked) : fail(ec::not_found);
           if (is_first && !locked)

@@ -28,7 +28,7 @@ public:
   template <class Work, class Then>
   void run(bucket_queue queue, std::string location, Work work, Then then) {
     push(queue, {std::move(location), [=](result<storage::s3::client>& bucket) -> continuation {
-                   auto done = bucket ? work(*bucket) : tl::make_unexpected(bucket.error());
+                   auto done = bucket ? work(*bucket) : std::unexpected(bucket.error());
                    return
                        [then, shared = std::make_shared<decltype(done)>(std::move(done))] { then(std::move(*shared)); };
                  }});

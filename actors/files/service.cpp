@@ -152,7 +152,7 @@ result<std::uint32_t> file_service::extend(const storage::file_row& row, const r
   for (auto first = copy.file.held(); first < row.name.blocks(); first = copy.file.held()) {
     const auto blocks = from.piece_from(row.name, first);
     if (const auto added = blocks.empty() ? status{} : add(copy, first, blocks); !added)
-      return tl::make_unexpected(added.error());
+      return std::unexpected(added.error());
     if (copy.file.held() <= first)
       break;
   }
@@ -195,7 +195,7 @@ void file_service::begin(const file_name& name, const answer<upload_standing>& t
   const auto row = storage::find_file(ports_.disk.read(), name.id());
   if (!row) {
     if (const auto may = admit(name); !may)
-      return then(tl::make_unexpected(may.error()));
+      return then(std::unexpected(may.error()));
     return ports_.propose(file_changed_entry({file_change::kind::announced, name, rules_.unnamed_s}), false,
                           [this, name, then](ec code) { code == ec::ok ? begin(name, then) : then(fail(code)); });
   }
@@ -207,7 +207,7 @@ void file_service::begin(const file_name& name, const answer<upload_standing>& t
     if (usable && it.file.is_whole() && !file.stored && !is_late)
       return false;
     if (!usable)
-      then(tl::make_unexpected(usable.error()));
+      then(std::unexpected(usable.error()));
     else if (is_late && !file.stored && !uses_bucket() &&
              !is_majority([&](const std::string& node) { return !it.full.contains(node); }))
       then(fail(ec::disk_full, "on too many nodes"));
@@ -237,7 +237,7 @@ result<std::uint32_t> file_service::put(const permalink& owner, const digest& id
     tell(upload, word::have);
   }
   settle(upload);
-  return added.map([&] { return upload.file.held(); });
+  return added.transform([&] { return upload.file.held(); });
 }
 
 void file_service::get(const storage::file_row& row, std::uint32_t first, std::uint32_t count,

@@ -13,7 +13,7 @@ namespace signet {
 result<std::unique_ptr<leader_asked>> leader_asked::open(const node_settings& settings, const cluster_id& cluster) {
   auto key = load_link_key(settings);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   std::unique_ptr<leader_asked> out{new leader_asked};
   std::array<std::uint8_t, 8> drawn;
   system_random().fill(drawn);
@@ -44,7 +44,7 @@ result<std::unique_ptr<leader_asked>> leader_asked::open(const node_settings& se
   };
   handlers.refused = [](link_refusal, const std::string&, const std::string&) {};
   if (auto opened = out->wire_.start(std::move(how), *key, std::move(handlers), std::move(peers)); !opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   return out;
 }
 
@@ -103,7 +103,7 @@ result<bytes> fetch_record(leader_asked& others, log_index index, log_index appl
                        ",\"at\":" + std::to_string(out.size()) + ",\"applied\":" + to_string(applied) + "}",
                    std::chrono::seconds{1});
     if (!answer.what)
-      return tl::make_unexpected(answer.what.error());
+      return std::unexpected(answer.what.error());
     const auto said = parse_json(*answer.what);
     const auto part = said.is_object() ? from_base64url(said.value("part", std::string{})) : std::nullopt;
     if (!part || part->empty() || out.size() + part->size() > peer::frame_bytes_max)

@@ -133,7 +133,7 @@ status replace(const node_settings& settings, const std::string& damage, const s
   forget_stores_aside(settings.data);
   auto done = recover_node(settings);
   if (!done)
-    return tl::make_unexpected(done.error());
+    return std::unexpected(done.error());
   std::string kept;
   std::error_code ignored;
   if (done->aside) {
@@ -177,7 +177,7 @@ status repair_log(const node_settings& settings, const std::vector<storage::dama
       replica_options_from(settings), {which.begin(), which.end()},
       [&](log_index index, log_index applied) { return fetch_record(others, index, applied, from); });
   if (!done)
-    return tl::make_unexpected(done.error());
+    return std::unexpected(done.error());
   std::string what = done->size() == 1 ? "log record" : "log records";
   for (const auto index : *done)
     what += " " + to_string(index);
@@ -221,7 +221,7 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
   // A crash in the middle of a replacement: the leave was granted, and the old store is aside.
   if (!storage::replica_store::present(settings.data)) {
     if (auto done = replace(settings, damage, "the leader"); !done)
-      return tl::make_unexpected(done.error());
+      return std::unexpected(done.error());
     return healing::replaced;
   }
   const char* manager_socket = std::getenv("NOTIFY_SOCKET");
@@ -252,7 +252,7 @@ result<healing> heal_store(const node_settings& settings, bool unusable) {
     const auto answer = (*leader)->ask(question, answer_max);
     if (answer.what && steady::now() - asked < leave_max) {
       if (auto done = replace(settings, damage, answer.node); !done)
-        return tl::make_unexpected(done.error());
+        return std::unexpected(done.error());
       return healing::replaced;
     }
     if (!answer.what)

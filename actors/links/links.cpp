@@ -47,7 +47,7 @@ std::uint64_t micros(steady::time_point at) {
 
 bool is_network_trouble(const std::optional<link_refusal>& reason) { return !reason || !is_suspicious(*reason); }
 
-tl::unexpected<error> cannot_listen(const std::string& where, const boost::system::error_code& problem) {
+std::unexpected<error> cannot_listen(const std::string& where, const boost::system::error_code& problem) {
   auto text = "cannot listen for other nodes on " + where + " (" + problem.message() + "): ";
   if (problem == asio::error::address_in_use)
     text += "another program has that port; set nodes.NAME.link to another one, on all nodes";
@@ -168,7 +168,7 @@ link_connection_ptr links::inside::keep(link_connection_ptr made) {
 status links::inside::open() {
   const auto at = parse_listener(settings.listen);
   if (!at)
-    return tl::make_unexpected(at.error());
+    return std::unexpected(at.error());
   boost::system::error_code problem;
   const tcp::endpoint endpoint{asio::ip::make_address(at->host), at->port};
   if (acceptor.open(endpoint.protocol(), problem))
@@ -586,7 +586,7 @@ status links::open(links_settings settings, const signing_key& link_key) {
     return fail(ec::internal, "links have been started before");
   auto identity = link_tls::make(link_key);
   if (!identity)
-    return tl::make_unexpected(identity.error());
+    return std::unexpected(identity.error());
   auto made = std::make_shared<inside>(std::move(settings));
   made->identity = *identity;
   SSL_CTX_up_ref(made->identity->native());

@@ -19,7 +19,7 @@ int judge_slot() {
   return slot;
 }
 
-tl::unexpected<error> broken(std::string_view what) {
+std::unexpected<error> broken(std::string_view what) {
   const auto number = ERR_peek_last_error();
   ERR_clear_error();
   return fail(ec::internal, "OpenSSL: " + std::string{what} + ": " + tls_problem(number));

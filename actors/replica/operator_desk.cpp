@@ -41,14 +41,14 @@ std::uint64_t operator_desk::ask(const std::string& text, steady_ms now) {
       replicator_.compact();
     const auto& work = replicator_.compacting();
     const admin::cluster::compaction progress{.runs = work.runs, .rows_done = work.rows_done, .rows = work.rows};
-    ready_.push_back({number, work.outcome.map([&] { return to_json_text(progress); })});
+    ready_.push_back({number, work.outcome.transform([&] { return to_json_text(progress); })});
   } else if (picture.joining || picture.self.role == raft::role::leader) {
     here();
   } else if (picture.leader.empty()) {
     if (action == admin::cluster::show.action)
       here();
     else if (picture.removed)
-      ready_.push_back({number, tl::make_unexpected(admin::cluster::removed_node_error())});
+      ready_.push_back({number, std::unexpected(admin::cluster::removed_node_error())});
     else
       ready_.push_back({number, fail(ec::not_leader, "there is no leader: a majority of the voters must be running and connected")});
   } else if (text.size() > peer::text_bytes_max || forwarded_.size() >= pending_max) {
@@ -77,7 +77,7 @@ void operator_desk::receive(const storage::peer_request& what, steady_ms now) {
     if (forwarded_.erase(answer->number) == 0)
       return;  // too late, or never asked
     ready_.push_back({answer->number, answer->done ? result<std::string>{answer->text}
-                                                   : result<std::string>{tl::make_unexpected(as_error(answer->text))}});
+                                                   : result<std::string>{std::unexpected(as_error(answer->text))}});
   }
 }
 
@@ -149,14 +149,14 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
   if (replicator_.joining())
     return fail(ec::not_leader, "this node has not joined the cluster yet; run the command on a node that has");
   const auto leave = [&](const api::node_request& asked) {  // asked by a member whose store is damaged: actors/healing
-    return replicator_.grant_leave(asked.node, now).map([] { return api::leave_answer{}; });
+    return replicator_.grant_leave(asked.node, now).transform([] { return api::leave_answer{}; });
   };
   const auto accept_file_loss = [&](const api::file_loss_request& asked) {
     replicator_.accept_file_loss(asked.node, asked.token);
     return empty_object{};
   };
   const auto transfer = [&](const api::node_request& asked) {
-    return replicator_.hand_over(asked.node, now).map([] { return api::started{}; });
+    return replicator_.hand_over(asked.node, now).transform([] { return api::started{}; });
   };
   return request.on(api::add, &operator_desk::begin, this, member_order::kind::add, now)
     .on(api::promote, &operator_desk::begin, this, member_order::kind::promote, now)
@@ -170,7 +170,7 @@ result<std::string> operator_desk::answer_here(const std::string& text, steady_m
 result<admin::cluster::started> operator_desk::begin(member_order::kind what, steady_ms now, const admin::cluster::node_request& asked) {
   if (asked.node.empty() || asked.node.size() > peer::node_name_bytes_max)
     return fail(ec::configuration, "specify a node name");
-  return replicator_.order({what, asked.node, asked.votes}, now).map([](std::uint64_t number) { return admin::cluster::started{.number = number}; });
+  return replicator_.order({what, asked.node, asked.votes}, now).transform([](std::uint64_t number) { return admin::cluster::started{.number = number}; });
 }
 
 result<std::string> operator_desk::record_part(const std::string& text) const {

@@ -11,7 +11,7 @@ result<entry_result> propose_and_wait(caf::actor_system& system, const replica_a
   caf::scoped_actor self{system};
   result<entry_result> out = fail(ec::unknown_outcome, "the request timed out; it is safe to repeat the command");
   self->request(replica, 8s, propose_entry{share(std::move(entry)), from_reserve, true})
-    .receive([&](const entry_result& answer) { out = answer; }, [&](const caf::error& why) { out = tl::make_unexpected(from_caf(why)); });
+    .receive([&](const entry_result& answer) { out = answer; }, [&](const caf::error& why) { out = std::unexpected(from_caf(why)); });
   return out;
 }
 

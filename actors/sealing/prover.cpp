@@ -12,11 +12,11 @@ struct document_of {
   storage::stored_tree& tree;
   const permalink& who;
 
-  tl::expected<std::string, proof_problem> operator()(const seal_request& asked) const {
-    return storage::find_seal(store.read(), tree, who, asked).map([](const seal& found) { return storage::to_text(found); });
+  std::expected<std::string, proof_problem> operator()(const seal_request& asked) const {
+    return storage::find_seal(store.read(), tree, who, asked).transform([](const seal& found) { return storage::to_text(found); });
   }
-  tl::expected<std::string, proof_problem> operator()(const consistency_request& asked) const {
-    return storage::find_consistency_proof(store.read(), tree, asked).map([](const consistency_proof& found) { return storage::to_text(found); });
+  std::expected<std::string, proof_problem> operator()(const consistency_request& asked) const {
+    return storage::find_consistency_proof(store.read(), tree, asked).transform([](const consistency_proof& found) { return storage::to_text(found); });
   }
 };
 
@@ -27,7 +27,7 @@ prover_actor::behavior_type prover(prover_actor::stateful_pointer<prover_state> 
   supervision::guard(self);
   return {[=](const proof_asked& asked) -> proof_found {
     if (clock->steady() >= asked.until)
-      return {tl::make_unexpected(proof_problem::overloaded)};
+      return {std::unexpected(proof_problem::overloaded)};
     return {std::visit(document_of{*store, self->state.tree, asked.who}, asked.what)};
   }};
 }

@@ -105,7 +105,7 @@ private:
   void take_identity_request(std::uint64_t slot, bytes_view payload);
   void take_proof_request(std::uint64_t slot, bytes_view payload);
   void answer_proof(std::uint64_t slot, const std::optional<proof_request>& asked,
-                    const tl::expected<std::string, proof_problem>& proof);
+                    const std::expected<std::string, proof_problem>& proof);
   void renew_by_token(std::uint64_t slot, const std::string& token);
   void renewal_failed(const disproved& why);
 

@@ -170,7 +170,7 @@ void session_core::renew_by_token(std::uint64_t slot, const std::string& token) 
   }
   auto verdict = proof_attempt{key_.identity.hex(), token, key_.client_id}.judge_at_once(means());
   if (verdict && verdict->key != key_)
-    verdict = tl::make_unexpected(disproved{security_kind::login_failed, "foreign_key", {}, {}, false});
+    verdict = std::unexpected(disproved{security_kind::login_failed, "foreign_key", {}, {}, false});
   if (!verdict) {
     renewal_failed(verdict.error());
     return refuse_request(slot, ec::not_authorized, reason_code::not_authorized);
@@ -257,17 +257,17 @@ void session_core::take_proof_request(std::uint64_t slot, bytes_view payload) {
   const auto asked = storage::read_proof_request(as_text(payload));
   if (!asked) {
     report(security_kind::malformed_payload, "seal");
-    return answer_proof(slot, std::nullopt, tl::make_unexpected(proof_problem::malformed));
+    return answer_proof(slot, std::nullopt, std::unexpected(proof_problem::malformed));
   }
   if (!proofs_.take(now_.steady)) {
     report(security_kind::rate_limit, "proofs");
-    return answer_proof(slot, *asked, tl::make_unexpected(proof_problem::rate_limited));
+    return answer_proof(slot, *asked, std::unexpected(proof_problem::rate_limited));
   }
   put(out::find_proof{slot, *asked});
 }
 
 void session_core::answer_proof(std::uint64_t slot, const std::optional<proof_request>& asked,
-                                const tl::expected<std::string, proof_problem>& proof) {
+                                const std::expected<std::string, proof_problem>& proof) {
   const auto text = proof ? *proof : storage::to_text(proof.error(), asked);
   publish_if_subscribed(topic_role::seal, to_bytes(as_bytes(text)));
   if (proof)

@@ -53,7 +53,7 @@ struct proof_asked {
   steady_ms until{};
 };
 struct proof_found {
-  tl::expected<std::string, proof_problem> proof;  ///< as a document
+  std::expected<std::string, proof_problem> proof;  ///< as a document
 };
 
 /// SESSION → REPORTER: how is this node? Answered with a node_picture that may be a second old.

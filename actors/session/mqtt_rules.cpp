@@ -11,10 +11,10 @@ namespace signet {
 using mqtt::property_id;
 using mqtt::reason_code;
 
-tl::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& asked, const session_settings& settings,
+std::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& asked, const session_settings& settings,
                                                           channel_kind channel) {
   const auto refuse = [](reason_code code, std::string_view detail) {
-    return tl::make_unexpected(connect_refusal{code, detail});
+    return std::unexpected(connect_refusal{code, detail});
   };
   connect_facts out;
   out.version = asked.version;

@@ -31,7 +31,7 @@ struct connect_refusal {
   mqtt::reason_code code{};
   std::string_view detail;
 };
-tl::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& asked, const session_settings& settings,
+std::expected<connect_facts, connect_refusal> read_connect(const mqtt::connect& asked, const session_settings& settings,
                                                           channel_kind channel);
 
 /// CONNACK 0x00.

@@ -70,7 +70,7 @@ public:
   virtual bool is_authorized_gateway(const public_key&) { return false; }
   virtual std::vector<voucher> vouchers(wall_ms) { return {}; }
   /// As storage::resolve_erasure.
-  virtual tl::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }
+  virtual std::expected<std::optional<retention_command>, ec> settle(retention_command wish) { return std::optional{std::move(wish)}; }
   virtual bool is_pruned(log_index) { return false; }
   virtual bool is_spent(const public_key&, const token_nonce&) { return false; }
   /// What the machine's clock says while the node does not go by it; 0: it does.
@@ -130,7 +130,7 @@ struct batch_answered {
 struct proof_answered {
   std::uint64_t slot = 0;
   proof_request asked;
-  tl::expected<std::string, proof_problem> proof;  ///< as a document
+  std::expected<std::string, proof_problem> proof;  ///< as a document
 };
 struct picture_came { node_picture picture; };  ///< empty: the node cannot say now how it is
 struct attached { bool accepted = false; std::optional<parked_state> state; };

@@ -9,17 +9,17 @@ namespace signet {
 namespace {
 
 proof_verdict refuse(std::string_view detail) {
-  return tl::make_unexpected(disproved{security_kind::login_failed, detail, {}, {}, false});
+  return std::unexpected(disproved{security_kind::login_failed, detail, {}, {}, false});
 }
 // Behind a signature that verified.
 proof_verdict refuse(std::string_view detail, const permalink& who, const public_key& device) {
-  return tl::make_unexpected(
+  return std::unexpected(
     disproved{security_kind::login_failed, detail, to_bytes(who.view()), to_bytes(device.view()), false});
 }
 
 proof_verdict refuse_blameless(std::string_view detail, const permalink& who, const public_key& device,
                               security_kind kind = security_kind::login_failed) {
-  return tl::make_unexpected(disproved{kind, detail, to_bytes(who.view()), to_bytes(device.view()), false, true});
+  return std::unexpected(disproved{kind, detail, to_bytes(who.view()), to_bytes(device.view()), false, true});
 }
 
 // Steps 2 and 3 of the order of work. Nothing: the key may speak for `who`, or is new and comes with an identity.
@@ -171,7 +171,7 @@ proof_attempt::next proof_attempt::hand_in(proven who, const means& with) {
     return who.invitation.is_zero() ? refuse_blameless(name(ec::not_invited), key.identity, key.device)
                                     : refuse(name(ec::not_invited), key.identity, key.device);
   if (!with.gate.may_create_identity(with.now.steady))
-    return tl::make_unexpected(disproved{security_kind::rate_limit, "identities", to_bytes(key.identity.view()), to_bytes(key.device.view()), true});
+    return std::unexpected(disproved{security_kind::rate_limit, "identities", to_bytes(key.identity.view()), to_bytes(key.device.view()), true});
   return task::open_identity{newcomer_.emplace(std::move(who)).identity};
 }
 

@@ -39,7 +39,7 @@ struct disproved {
   bool blameless = false;    ///< nobody guesses here, so it does not count against others at its address
 };
 
-using proof_verdict = tl::expected<proven, disproved>;
+using proof_verdict = std::expected<proven, disproved>;
 
 /// What both sides of a connection know.
 struct proof_context {

@@ -329,13 +329,13 @@ void session_state::act(out::erase& what) {
 
 void session_state::act(out::find_proof& what) {
   const auto patience_ms = services_->settings.entry_timeout_ms;
-  const auto answered = [this, slot = what.slot, asked = what.asked](tl::expected<std::string, proof_problem> proof) {
+  const auto answered = [this, slot = what.slot, asked = what.asked](std::expected<std::string, proof_problem> proof) {
     step(in::proof_answered{slot, asked, std::move(proof)});
   };
   self_->request(services_->prover(), milliseconds{patience_ms},
                  proof_asked{core_->key().identity, what.asked, now().steady + patience_ms})
     .then([=](proof_found& found) { answered(std::move(found.proof)); },
-          [=](const caf::error&) { answered(tl::make_unexpected(proof_problem::overloaded)); });
+          [=](const caf::error&) { answered(std::unexpected(proof_problem::overloaded)); });
 }
 
 void session_state::act(out::ask_picture&) {

@@ -85,7 +85,7 @@ bool stored_reads::is_authorized_gateway(const public_key& key) { return std::ra
 
 std::vector<voucher> stored_reads::vouchers(wall_ms now) { return storage::read_vouchers(txn(), now); }
 
-tl::expected<std::optional<retention_command>, ec> stored_reads::settle(retention_command command) { return storage::resolve_erasure(txn(), std::move(command)); }
+std::expected<std::optional<retention_command>, ec> stored_reads::settle(retention_command command) { return storage::resolve_erasure(txn(), std::move(command)); }
 bool stored_reads::is_pruned(log_index index) { return storage::is_pruned(txn(), index); }
 
 bool stored_reads::is_spent(const public_key& device, const token_nonce& nonce) {

@@ -33,7 +33,7 @@ public:
   bool is_banned(const permalink& who) override;
   bool is_authorized_gateway(const public_key& key) override;
   std::vector<voucher> vouchers(wall_ms now) override;
-  tl::expected<std::optional<retention_command>, ec> settle(retention_command command) override;
+  std::expected<std::optional<retention_command>, ec> settle(retention_command command) override;
   bool is_pruned(log_index index) override;
   bool is_spent(const public_key& device, const token_nonce& nonce) override;
   wall_ms doubted_time() override { return doubted_ ? doubted_() : wall_ms{}; }

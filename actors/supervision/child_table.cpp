@@ -38,7 +38,7 @@ std::chrono::milliseconds between(steady_ms from, steady_ms to) {
 }
 
 // Not `fail`: that is what children do here.
-tl::unexpected<error> refuse(ec code, std::string_view id, std::string_view why) {
+std::unexpected<error> refuse(ec code, std::string_view id, std::string_view why) {
   return signet::fail(code, "child '" + std::string{id} + "': " + std::string{why});
 }
 

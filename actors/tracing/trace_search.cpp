@@ -57,7 +57,7 @@ result<admin::invocations::trace_search> search_trace(const storage::read_txn& t
   constexpr std::size_t budget_bytes = 64U << 20, record_cost_bytes = 1'024;
   const auto filter = trace_filter::parse(state.id);
   if (!filter)
-    return tl::make_unexpected(filter.error());
+    return std::unexpected(filter.error());
   const auto end = next(storage::read_applied(txn).index);
   auto at = state.before == 0 ? end : std::min(log_index{state.before}, end);
   if (state.before == 0)

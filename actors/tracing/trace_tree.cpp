@@ -85,7 +85,7 @@ result<admin::invocations::trace_tree> build_trace_tree(const storage::read_txn&
                                                         admin::invocations::trace_search found) {
   const auto filter = trace_filter::parse(found.id);
   if (!filter)
-    return tl::make_unexpected(filter.error());
+    return std::unexpected(filter.error());
   if (found.records.size() > trace_records_max)
     return fail(ec::too_large, "a trace has at most " + std::to_string(trace_records_max) + " records");
   add_newer_records(txn, *filter, found);

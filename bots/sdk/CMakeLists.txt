@@ -1,9 +1,9 @@
 # signet_bytes: all that the SDK has of messages/.
 add_library(signet_bytes STATIC ${PROJECT_SOURCE_DIR}/messages/bytes.cpp)
-target_include_directories(signet_bytes PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
+target_include_directories(signet_bytes PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/cmake/include>)
 target_link_libraries(signet_bytes PRIVATE $<BUILD_INTERFACE:signet_flags>
   PUBLIC $<IF:$<BOOL:$<TARGET_PROPERTY:SIGNET_ONE_FILE>>,BotArchives::BotArchives,Sodium::Sodium>)
-target_compile_features(signet_bytes PUBLIC cxx_std_20)
+target_compile_features(signet_bytes PUBLIC cxx_std_23)
 
 # signet_bot_turn: turns as data and as JSON lines; the node and every C++ bot use it.
 add_library(signet_bot_turn STATIC turn.cpp difference.cpp turn_json.cpp manifest_json.cpp json_fields.cpp actor_json.cpp actor_rules.cpp

@@ -1,5 +1,5 @@
 # A bot for Signet.  cmake -B build && cmake --build build && ctest --test-dir build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(greeter CXX)
 find_package(Signet REQUIRED COMPONENTS bot testing HINTS "$ENV{SIGNET_SDK}")
 

@@ -31,7 +31,7 @@ void author_verifier::fetch_chain(const permalink& who) {
   constexpr int tries_when_busy = 50;
   for (int i = 0; node_ && i < tries_when_busy; ++i) {
     const auto answer = node_->lookup(who);
-    last_lookup_ = answer.map([](const client::identity_answer&) {});
+    last_lookup_ = answer.transform([](const client::identity_answer&) {});
     if (answer && answer->code == "ok")
       (void)where_.save_contact(who, answer->versions);
     if (!answer || (answer->code != "rate_limited" && answer->code != "overloaded"))

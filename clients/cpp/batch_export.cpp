@@ -54,27 +54,27 @@ result<built_batch> export_batch(const own_lane& place, std::span<const unsigned
                                  const warning_handler& warn) {
   const error too_many{ec::too_large, "one batch takes at most 1024 messages and 1 MiB; ask for fewer with --count"};
   if (messages.size() > batch_messages_max)
-    return tl::make_unexpected(too_many);
+    return std::unexpected(too_many);
   auto lane = place.load();
   const auto readers =
       lane.and_then([&](lane_file& loaded) { return consult_node(loaded, place, privacy, options, warn); });
   if (!readers)
-    return tl::make_unexpected(readers.error());
+    return std::unexpected(readers.error());
   const auto earlier = lane->waiting.size();
   if (auto appended = append_to_lane(*lane, place, messages, *readers); !appended)
-    return tl::make_unexpected(appended.error());
+    return std::unexpected(appended.error());
   std::size_t end = 0;
   auto batch = batch_of(*place.between.key, lane->waiting, earlier <= repeated_max ? 0 : earlier, end);
   const bool leaves_out = earlier > repeated_max || end != lane->waiting.size();
   if (leaves_out)
     batch = batch_of(*place.between.key, lane->waiting, earlier, end);
   if (batch && end != lane->waiting.size())
-    return tl::make_unexpected(too_many);
+    return std::unexpected(too_many);
   if (batch && leaves_out)
     warn(std::to_string(earlier) +
          " earlier messages are not confirmed and do not fit into this batch, which the node refuses until it has "
          "them. Publish their batches first, or deliver them with: signet send");
-  return batch.and_then([&](built_batch made) { return place.save(*lane).map([&] { return std::move(made); }); });
+  return batch.and_then([&](built_batch made) { return place.save(*lane).transform([&] { return std::move(made); }); });
 }
 
 } // namespace signet::client_core

@@ -67,7 +67,7 @@ client::client(client_options options)
 status client::send(const mqtt::packet& what) {
   auto raw = mqtt::encode(what, mqtt::role::client, mqtt::protocol_version::v5);
   if (!raw)
-    return tl::make_unexpected(raw.error());
+    return std::unexpected(raw.error());
   last_sent_ = in({});
   return transport_->write(*raw, in(options_.patience + std::chrono::milliseconds(raw->size())));  // a kB a second will do
 }
@@ -105,10 +105,10 @@ result<std::optional<mqtt::packet>> client::receive(deadline until, bool waits) 
     if (waits && now >= until)
       return std::optional<mqtt::packet>{};
     if (auto alive = keep_alive(); !alive)
-      return tl::make_unexpected(alive.error());
+      return std::unexpected(alive.error());
     auto got = transport_->read(waits ? std::min(until, now + std::chrono::seconds(keep_alive_s / 4)) : now);
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!got->empty())
       last_received_ = in({});
     else if (!waits)
@@ -124,13 +124,13 @@ result<mqtt::packet> client::await(const std::function<bool(const mqtt::packet&)
   for (;;) {
     auto got = receive(std::max(until, moving_until_));
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
       return fail(ec::unknown_outcome, std::string("no ") + what + " within " + std::to_string(options_.patience.count() / 1000) + " s");
     if (wanted(**got))
       return std::move(**got);
     if (auto kept = keep(std::move(**got)); !kept)
-      return tl::make_unexpected(kept.error());
+      return std::unexpected(kept.error());
   }
 }
 
@@ -160,7 +160,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
                                              const signing_key& key, bool hand_in, bool probe_only) {
   auto url = parse_node_url(options.url);
   if (!url)
-    return tl::make_unexpected(url.error());
+    return std::unexpected(url.error());
   auto out = std::unique_ptr<client>(new client(options));
   auto& me = *out;
   if (me.options_.client_id.empty())
@@ -168,7 +168,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   me.device_ = key.public_half();
   auto transport = options.open_transport ? options.open_transport(*url) : client_transport::connect(*url, options.trust, in(options.patience), options.advice);
   if (!transport)
-    return tl::make_unexpected(transport.error());
+    return std::unexpected(transport.error());
   me.transport_ = std::move(*transport);
 
   login_transcript transcript;
@@ -196,7 +196,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (options.gateway_key)
     hello.props.add_user(std::string(gateway_property), options.gateway_key->public_half().hex());
   if (auto sent = me.send(hello); !sent)
-    return tl::make_unexpected(sent.error());
+    return std::unexpected(sent.error());
   auto is_login = [](const mqtt::packet& got) {
     return std::holds_alternative<mqtt::auth>(got) || std::holds_alternative<mqtt::connack>(got);
   };
@@ -218,7 +218,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   };
   auto first = me.await(is_login, "challenge");
   if (!first)
-    return tl::make_unexpected(first.error());
+    return std::unexpected(first.error());
   if (auto* said = std::get_if<mqtt::connack>(&*first))
     return said->code == mqtt::reason_code::success ? fail(ec::bad_signature, "the server at " + options.url + " accepted the login "
         "without proving a node key, so it is not a Signet node; check the URL")
@@ -228,7 +228,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return fail(ec::malformed, "the node's login challenge is empty");
   auto challenge = parse_login_challenge(*data);
   if (!challenge)
-    return tl::make_unexpected(challenge.error());
+    return std::unexpected(challenge.error());
   transcript.cluster = challenge->cluster;
   transcript.node_key = challenge->node_key;
   transcript.server_nonce = challenge->server_nonce;
@@ -243,7 +243,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
                        std::ranges::count(vouched_by(*known, std::get<mqtt::auth>(*first).props), me.node_.node_key) > 0;
   if (probe_only || known)
     if (auto pinned = where.pin(options.url, me.node_, vouched); !pinned)
-      return tl::make_unexpected(pinned.error());
+      return std::unexpected(pinned.error());
   if (probe_only) {
     me.transport_->close();
     return out;
@@ -261,17 +261,17 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   if (options.gateway_key)
     answer.props.add_user(std::string(gateway_property), options.gateway_key->sign(label::login_client, transcript.encoded()).hex());
   if (auto sent = me.send(answer); !sent)
-    return tl::make_unexpected(sent.error());
+    return std::unexpected(sent.error());
   auto second = me.await(is_login, "answer to the login");
   if (!second)
-    return tl::make_unexpected(second.error());
+    return std::unexpected(second.error());
   auto* said = std::get_if<mqtt::connack>(&*second);
   if (!said || said->code != mqtt::reason_code::success)
     return said ? refused(*said) : fail(ec::malformed, "the node sent AUTH instead of CONNACK");
   me.packet_bytes_max_ = said->props.find_number(mqtt::property_id::maximum_packet_size).value_or(batch_bytes_max);
   me.publishes_max_ = said->props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
-    return tl::make_unexpected(pinned.error());
+    return std::unexpected(pinned.error());
   for (const auto& other : vouched_by(me.node_, said->props))
     (void)where.pin("vouched:" + other.hex(), {me.node_.cluster, other});  // for their seals
   return out;
@@ -303,7 +303,7 @@ result<std::unique_ptr<client>> client::open_with_earlier_keys(const home& where
     (*with_older)->leave();
     return open(where, who, options, newest, false, false);
   }
-  return tl::make_unexpected(denial);
+  return std::unexpected(denial);
 }
 
 result<std::unique_ptr<client>> client::connect(const home& where, const own_identity& who, const client_options& options) {
@@ -314,7 +314,7 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
                   error_cause::login_denied);
   auto key = where.load_key(who, key_purpose::sign);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   bool known = false;
   if (auto pin = where.find_pin(options.url))
     known = std::filesystem::exists(known_marker(who, pin->cluster));
@@ -331,10 +331,10 @@ result<std::unique_ptr<client>> client::connect(const home& where, const own_ide
 result<pinned_node> client::probe(const home& where, const own_identity& who, const client_options& options) {
   auto key = where.load_key(who, key_purpose::sign);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   auto out = open(where, who, options, *key, false, true);
   if (!out)
-    return tl::make_unexpected(out.error());
+    return std::unexpected(out.error());
   return (*out)->node_;
 }
 
@@ -358,7 +358,7 @@ status client::subscribe(const std::vector<std::string>& topics) {
     return said && said->id == request.id;
   }, "SUBACK");
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   for (auto code : std::get<mqtt::suback>(*answer).codes)
     if (mqtt::is_refusal(code))
       return fail(ec::not_authorized, "subscription refused: " + std::string(mqtt::name(code)));
@@ -377,7 +377,7 @@ result<mqtt::packet_id> client::start_publish(const std::string& topic, bytes pa
   request.id = next_packet_id();
   const auto id = request.id;
   published_[id] = std::nullopt;
-  return send(std::move(request)).map([&] { return id; });
+  return send(std::move(request)).transform([&] { return id; });
 }
 
 result<client::acknowledged> client::finish_publish(mqtt::packet_id id) {
@@ -387,7 +387,7 @@ result<client::acknowledged> client::finish_publish(mqtt::packet_id id) {
   };
   const auto answered = published_.at(id) ? status{} : await(is_puback, "PUBACK").and_then([&](mqtt::packet got) { return keep(std::move(got)); });
   auto answer = published_.extract(id);
-  return answered.map([&] { return std::move(*answer.mapped()); });
+  return answered.transform([&] { return std::move(*answer.mapped()); });
 }
 
 std::optional<mqtt::publish> client::take_queued(std::string_view topic) {
@@ -408,7 +408,7 @@ status client::poll() {
   for (;;) {
     auto got = receive({}, false);
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
       break;
     if (auto kept = keep(std::move(**got)); !kept)
@@ -425,11 +425,11 @@ result<std::optional<mqtt::publish>> client::next(deadline until, std::string_vi
       return queued;
     auto got = receive(until);
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
       return std::optional<mqtt::publish>{};
     if (auto kept = keep(std::move(**got)); !kept)
-      return tl::make_unexpected(kept.error());
+      return std::unexpected(kept.error());
   }
 }
 
@@ -449,7 +449,7 @@ void client::leave() {
 result<client::identity_answer> client::ask(bytes request, std::uint64_t correlation) {
   auto published = publish(identity_topic, std::move(request));
   if (!published)
-    return tl::make_unexpected(published.error());
+    return std::unexpected(published.error());
   const auto until = in(options_.patience);
   for (;;) {
     while (!answers_.empty()) {
@@ -462,11 +462,11 @@ result<client::identity_answer> client::ask(bytes request, std::uint64_t correla
     }
     auto got = receive(until);
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
       return fail(ec::unknown_outcome, "the identity request timed out");
     if (auto kept = keep(std::move(**got)); !kept)
-      return tl::make_unexpected(kept.error());
+      return std::unexpected(kept.error());
   }
 }
 

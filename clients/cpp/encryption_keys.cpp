@@ -39,7 +39,7 @@ result<encryption_key> make_encryption_key(const own_identity& who, const cluste
   std::error_code told_below;
   std::filesystem::create_directory(who.directory / "reading", told_below);
   return write_secret_file(who.directory / "reading" / (cluster.hex() + "-" + std::to_string(made)), secret.view())
-      .map([&] { return encryption_secret{std::move(secret)}.key; });
+      .transform([&] { return encryption_secret{std::move(secret)}.key; });
 }
 
 std::filesystem::path end_note_of(const std::filesystem::path& key) { return key.string() + ".ended"; }
@@ -71,7 +71,7 @@ result<encryption_key> current_encryption_key(const own_identity& who, const clu
   const auto files = encryption_key_files(who, cluster);
   const auto keys = load_encryption_keys(who, cluster);
   if (!keys)
-    return tl::make_unexpected(keys.error());
+    return std::unexpected(keys.error());
   const auto made = files.empty() ? 0 : files.rbegin()->first;
   if (!keys->empty() && now < made + encryption_key_lifetime_ms &&
       (keys->back().key == standing.key || made > value(standing.time)))
@@ -87,14 +87,14 @@ status announce(const home& where, const own_identity& who, client& node, bool a
   const auto device = held.and_then([&](const home::lock&) { return where.load_key(who, key_purpose::sign); });
   const auto found = device.and_then([&](const signing_key&) { return find_readers(where, node, who.who()); });
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   const auto known = std::ranges::find(found->records, device->public_half(), &reader_record::device);
   auto record = known != found->records.end() ? *known : reader_record{};
   const bool reads = how_it_reads(who) == reads_with::signet && (!avoids_new_key || record.can_read());
   const wall_ms now{found->cluster_time_ms};
   const auto key = reads ? current_encryption_key(who, cluster, record, value(now)) : encryption_key{};
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   const auto files = encryption_key_files(who, cluster);
   // Senders infer the age of the key from this time, so announcing the key again must not renew it.
   const auto time = reads && !files.empty() ? std::min(wall_ms{files.rbegin()->first}, now) : now;
@@ -105,7 +105,7 @@ status announce(const home& where, const own_identity& who, client& node, bool a
                        {who.who(), device->public_half(), step, time, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
     if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
-      return tl::make_unexpected(published.error());
+      return std::unexpected(published.error());
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first)
       note_key_end(file, {value(local_time()), found->cluster_time_ms});
@@ -144,10 +144,10 @@ bool try_announce_encryption_key(const home& where, const own_identity& who, cli
 status replace_encryption_keys(const home& where, const own_identity& who, client& node) {
   const auto found = find_readers(where, node, who.who());
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   for (const auto& [cluster, files] : key_files_by_cluster(who))
     if (const auto made = make_encryption_key(who, cluster, files, found->cluster_time_ms); !made)
-      return tl::make_unexpected(made.error());
+      return std::unexpected(made.error());
   return {};
 }
 
@@ -178,7 +178,7 @@ result<std::vector<encryption_secret>> load_encryption_keys(const own_identity& 
   for (const auto& [made, file] : encryption_key_files(who, cluster)) {
     auto secret = read_secret_file(file, encryption_key::size);
     if (!secret || secret->view().size() != encryption_key::size)
-      return secret ? fail(ec::corrupt, file.string()) : tl::make_unexpected(secret.error());
+      return secret ? fail(ec::corrupt, file.string()) : std::unexpected(secret.error());
     out.emplace_back(std::move(*secret));
   }
   return out;

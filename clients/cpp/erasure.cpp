@@ -9,7 +9,7 @@ namespace {
 result<erasure_outcome> request_erasure(client& node, bytes request) {
   const auto acked = node.publish("signet/v1/session", std::move(request));
   if (!acked)
-    return tl::make_unexpected(acked.error());
+    return std::unexpected(acked.error());
   if (acked->code == mqtt::reason_code::success)
     return acked->reason == "pruned" ? erasure_outcome::pruned : erasure_outcome::erased;
   for (const auto code : {ec::acknowledged, ec::not_found})

@@ -58,13 +58,13 @@ result<std::unique_ptr<client>> failover_connection::connect_any() {
   }
   for (const auto& each : skipped)
     warn_("cannot use " + each);
-  return tl::make_unexpected(std::move(problem));
+  return std::unexpected(std::move(problem));
 }
 
 status failover_connection::ensure_connected() {
   if (node_)
     return {};
-  return connect_any().map([&](std::unique_ptr<client> node) { adopt(std::move(node)); });
+  return connect_any().transform([&](std::unique_ptr<client> node) { adopt(std::move(node)); });
 }
 
 void failover_connection::adopt(std::unique_ptr<client> node) {

@@ -40,7 +40,7 @@ result<upload_source> private_source_of(const descriptor& file, attachment_metad
   metadata.key = random_id<digest>(system_random());
   return upload_source::make(file, metadata).and_then([&](upload_source source) {
     metadata.root = source.name().root;
-    return write_file(kept_in, as_bytes(to_json_text(metadata)), true).map([&] { return std::move(source); });
+    return write_file(kept_in, as_bytes(to_json_text(metadata)), true).transform([&] { return std::move(source); });
   });
 }
 
@@ -62,7 +62,7 @@ result<fs::path> move_to_free_name(const fs::path& part, const fs::path& name) {
       continue;
     if (::rename(part.c_str(), path.c_str()) != 0)
       return io_failure(path.string());
-    return sync_directory(part.parent_path()).map([&] { return path; });
+    return sync_directory(part.parent_path()).transform([&] { return path; });
   }
 }
 
@@ -105,7 +105,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first, std::uint32_t wi
     while (const auto count = std::min({link.room(in_flight), of.blocks() - next, request_blocks_max})) {
       const auto id = ask(next, count);
       if (!id)
-        return tl::make_unexpected(id.error());
+        return std::unexpected(id.error());
       asked.push_back({*id, next, count, system_clock().steady()});
       next += count;
       in_flight += count;
@@ -116,7 +116,7 @@ file_transfer::stream(const file_name& of, std::uint32_t first, std::uint32_t wi
     const auto reached = node_->answer_to(oldest.id).and_then(
         [&](const client::json_answer& answer) { return oldest.first == first ? take(first, answer) : first; });
     if (!reached)
-      return tl::make_unexpected(reached.error());
+      return std::unexpected(reached.error());
     if (oldest.first != first)
       continue;
     if (*reached <= first)
@@ -153,7 +153,7 @@ status file_transfer::put(const upload_source& source) {
   for (const std::chrono::microseconds copying{name.size_bytes}; in({}) < gives_up_at_ + copying;) {
     auto upload_state = begin_upload(name);
     if (!upload_state)
-      return tl::make_unexpected(upload_state.error());
+      return std::unexpected(upload_state.error());
     const auto held = std::min(block_number(*upload_state, "have"), name.blocks());
     if (held == name.blocks() && upload_state->fields["stored"] == true)
       return {};
@@ -170,7 +170,7 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
   const descriptor in{::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
   struct stat about {};
   if (!in || ::fstat(in.get(), &about) != 0)
-    return fail(ec::configuration, io_failure("cannot read " + file.string()).value().context);
+    return fail(ec::configuration, io_failure("cannot read " + file.string()).error().context);
   if (!S_ISREG(about.st_mode))
     return fail(ec::configuration,
                 file.string() +
@@ -195,7 +195,7 @@ result<attachment_metadata> file_transfer::upload(const fs::path& file, bool is_
         metadata.root = source.name().root;
         return with_retries([&] { return put(source); });
       })
-      .map([&] { return metadata; });
+      .transform([&] { return metadata; });
 }
 
 status file_transfer::get(const attachment_metadata& metadata, partial_download& into) {
@@ -215,12 +215,13 @@ status file_transfer::get(const attachment_metadata& metadata, partial_download&
         return;
       if (plain.empty())
         at = std::uint64_t{chunk_of(block)} * metadata.plain_chunk_bytes();
-      decrypted = metadata.unlock(chunk_of(block), content).map([&](const bytes& chunk) { append(plain, chunk); });
+      decrypted =
+          metadata.unlock(chunk_of(block), content).transform([&](const bytes& chunk) { append(plain, chunk); });
     };
     return checker.check(next, answer.data, gather)
         .and_then([&] { return decrypted; })
         .and_then([&] { return into.write(at, plain); })
-        .map([&] { return next; });
+        .transform([&] { return next; });
   };
   const auto here = into.size_bytes() / metadata.plain_chunk_bytes();
   const auto first = block_of(static_cast<std::uint32_t>(std::min<std::uint64_t>(here, name.chunks() - 1)));
@@ -229,8 +230,7 @@ status file_transfer::get(const attachment_metadata& metadata, partial_download&
                           .and_then([&](std::uint64_t id) { return node_->answer_to(id); })
                           .and_then([&](const auto& answer) { return take(*above, answer); });
     if (!seen || *seen == *above)
-      return seen ? fail(ec::unknown_outcome, "the file transfer makes no progress")
-                  : tl::make_unexpected(seen.error());
+      return seen ? fail(ec::unknown_outcome, "the file transfer makes no progress") : std::unexpected(seen.error());
   }
   return stream(name, first, download_window_blocks, ask, take);
 }
@@ -240,7 +240,7 @@ result<fs::path> file_transfer::download(const attachment_metadata& metadata, co
       directory / ("." + hash(label::file, {metadata.stored().id().view(), metadata.key.view()}).hex() + ".part");
   auto into = partial_download::open(part, metadata.plain_chunk_bytes());
   if (!into)
-    return tl::make_unexpected(into.error());
+    return std::unexpected(into.error());
   const auto got = with_retries([&] { return get(metadata, *into); }).and_then([&] { return into->sync(); });
   if (!got && (got.error().code == ec::not_found || into->size_bytes() == 0))
     ::unlink(part.c_str());

@@ -75,12 +75,12 @@ result<history_file::file_version> history_file::find_version() const {
 status history_file::refresh() {
   const auto version = find_version();
   if (!version || *version == file_version{})
-    return version.map([](const file_version&) {});
+    return version.transform([](const file_version&) {});
   return home::lock_briefly(snapshot_.parent_path()).and_then([&](const home::lock&) { return read_changes(); });
 }
 
 status history_file::read_snapshot() try {
-  return read_file(snapshot_, 1 << 30).map([&](const bytes& raw) {
+  return read_file(snapshot_, 1 << 30).transform([&](const bytes& raw) {
     std::map<public_key, processed_lane> lanes;
     const auto all = parse_json(as_text(raw));
     for (const auto& [key, fields] : all.get_ref<const nlohmann::json::object_t&>())
@@ -97,7 +97,7 @@ status history_file::read_snapshot() try {
 status history_file::read_changes() {
   const auto version = find_version();
   if (!version || *version == file_version{})
-    return version.map([&](const file_version& none) { version_ = none; });
+    return version.transform([&](const file_version& none) { version_ = none; });
   std::error_code problem;
   const auto journal_size = std::filesystem::file_size(journal(), problem);
   if (problem && problem != std::errc::no_such_file_or_directory)
@@ -105,7 +105,7 @@ status history_file::read_changes() {
   if (*version == version_ && (problem ? 0 : journal_size) == journal_bytes_)
     return {};
   const auto changes = problem ? bytes{} : read_file(journal(), 2U << 30);
-  return changes.and_then([&](const bytes&) { return read_snapshot(); }).map([&] {
+  return changes.and_then([&](const bytes&) { return read_snapshot(); }).transform([&] {
     version_ = *version;
     if (changes->size() >= history_check_bytes && read_u64(changes->data()) == snapshot_check_)
       journal_bytes_ = history_check_bytes + replay(bytes_view{*changes}.subspan(history_check_bytes));
@@ -127,7 +127,7 @@ status history_file::merge_journal() {
   const auto text = snapshot_text();
   return write_file(snapshot_, as_bytes(text), true)
       .and_then([&] { return find_version(); })
-      .map([&](const file_version& written) {
+      .transform([&](const file_version& written) {
         std::error_code ignored_when_read;
         std::filesystem::remove(journal(), ignored_when_read);
         version_ = written;
@@ -150,7 +150,7 @@ status history_file::append_to_journal() {
   if (!is_good || ::fdatasync(file.get()) != 0)
     return fail_with_errno(journal().string(), errno);
   const auto named = journal_bytes_ == 0 ? sync_directory(snapshot_.parent_path()) : status{};
-  return named.map([&] { journal_bytes_ += added.size(); });
+  return named.transform([&] { journal_bytes_ += added.size(); });
 }
 
 status history_file::save() {
@@ -164,7 +164,7 @@ status history_file::save() {
     return current;
   const bool merges =
       version_ == file_version{} || journal_bytes_ + unsaved_.size() > std::max(version_.size, journal_bytes_min);
-  return (merges ? merge_journal() : append_to_journal()).map([&] { unsaved_ = bytes{}; });
+  return (merges ? merge_journal() : append_to_journal()).transform([&] { unsaved_ = bytes{}; });
 }
 
 } // namespace signet::client_core

@@ -58,13 +58,13 @@ struct key_set {
 result<key_set> make_keys(const fs::path& directory, std::uint32_t version) {
   auto update = signing_key::load_or_make(directory / key_file(key_purpose::update, version), system_random());
   if (!update)
-    return tl::make_unexpected(update.error());
+    return std::unexpected(update.error());
   auto sign = signing_key::load_or_make(directory / key_file(key_purpose::sign, version), system_random());
   if (!sign)
-    return tl::make_unexpected(sign.error());
+    return std::unexpected(sign.error());
   auto encrypt = signing_key::load_or_make(directory / key_file(key_purpose::encrypt, version), system_random());
   if (!encrypt)
-    return tl::make_unexpected(encrypt.error());
+    return std::unexpected(encrypt.error());
   return key_set{std::move(*update), std::move(*sign), std::move(*encrypt)};
 }
 
@@ -76,7 +76,7 @@ result<std::vector<bytes>> read_versions(const fs::path& directory) {
       return out;
     auto raw = read_file(file, identity_bytes_max);
     if (!raw)
-      return tl::make_unexpected(raw.error());
+      return std::unexpected(raw.error());
     out.push_back(std::move(*raw));
   }
 }
@@ -127,7 +127,7 @@ status write_file(const fs::path& file, bytes_view content, bool replace) {
 
 result<bytes> read_saved_text(const fs::path& file, std::size_t bytes_max) {
   return read_file(file, bytes_max).and_then([&](const bytes& saved) {
-    return read_utf8_text(saved, file.string()).map([](std::string_view text) { return to_bytes(as_bytes(text)); });
+    return read_utf8_text(saved, file.string()).transform([](std::string_view text) { return to_bytes(as_bytes(text)); });
   });
 }
 
@@ -144,39 +144,39 @@ result<own_identity> home::make_identity(const std::string& name) const {
   if (!good_name(name))
     return fail(ec::configuration, "\"" + name + "\": a name has 1 to 64 of A-Z a-z 0-9 - _ . (write oe for ö, e for é)");
   if (auto known = check_home_format(directory_); !known)
-    return tl::make_unexpected(known.error());
+    return std::unexpected(known.error());
   const auto directory = identity_directory(name);
   if (fs::exists(directory / "v1"))
     return fail(ec::already_exists, "identity " + name + " in " + directory.string() + "; choose another name, or see it with: signet id show " + name);
   if (auto made = make_directory(directory_); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   if (auto made = make_directory(directory); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   // Keys first: a version without its keys would be lost for ever, keys without a version harm nobody.
   auto keys = make_keys(directory, 1);
   if (!keys)
-    return tl::make_unexpected(keys.error());
+    return std::unexpected(keys.error());
   auto first = make_first_identity(keys->draft({}));
   if (!first)
-    return tl::make_unexpected(first.error());
+    return std::unexpected(first.error());
   if (auto saved = write_file(directory / "v1", first->serialised(), false); !saved)
-    return tl::make_unexpected(saved.error());
+    return std::unexpected(saved.error());
   return load(name);
 }
 
 result<own_identity> home::rotate(const own_identity& from) const {
   auto old_update = load_key(from, key_purpose::update);
   if (!old_update)
-    return tl::make_unexpected(old_update.error());
+    return std::unexpected(old_update.error());
   const auto k = from.newest().version() + 1;
   auto keys = make_keys(from.directory, k);
   if (!keys)
-    return tl::make_unexpected(keys.error());
+    return std::unexpected(keys.error());
   auto next = make_next_identity(from.newest(), keys->draft(to_bytes(from.newest().profile())), *old_update);
   if (!next)
-    return tl::make_unexpected(next.error());
+    return std::unexpected(next.error());
   if (auto saved = write_file(from.directory / ("v" + std::to_string(k)), next->serialised(), false); !saved)
-    return tl::make_unexpected(saved.error());
+    return std::unexpected(saved.error());
   return load(from.name);
 }
 
@@ -192,11 +192,11 @@ status home::forget_newest(const own_identity& from) const {
 
 result<own_identity> home::load(const std::string& name) const {
   if (auto known = check_home_format(directory_); !known)
-    return tl::make_unexpected(known.error());
+    return std::unexpected(known.error());
   const auto directory = identity_directory(name);
   auto versions = good_name(name) ? read_versions(directory) : result<std::vector<bytes>>{};
   if (!versions)
-    return tl::make_unexpected(versions.error());
+    return std::unexpected(versions.error());
   if (versions->empty()) {
     auto known = names();
     std::string list;
@@ -207,7 +207,7 @@ result<own_identity> home::load(const std::string& name) const {
   }
   auto first = identity_version::open(versions->front());
   if (!first)
-    return tl::make_unexpected(first.error());
+    return std::unexpected(first.error());
   auto chain = verify_chain(*versions, first->permalink());
   if (!chain)
     return fail(chain.error(), "the identity in " + directory.string() + " is damaged: " + chain.error().context);
@@ -259,7 +259,7 @@ result<permalink> home::resolve(const std::string& who) const {
   if (own)
     return own->who();
   if (own.error().code == ec::wrong_format)
-    return tl::make_unexpected(own.error());
+    return std::unexpected(own.error());
   const auto named = read_aliases();
   if (!named)
     return fail_explained(ec::unknown_identity, "cannot look up \"" + who + "\", because " + named.error().context);
@@ -316,11 +316,11 @@ status home::set_aliases(const std::map<std::string, permalink>& added) const {
   }
   const auto held = lock_json_file("aliases.json");
   if (!held)
-    return tl::make_unexpected(held.error());
+    return std::unexpected(held.error());
   // Entries that are no permalinks stay, so that a typing mistake in one can still be corrected.
   const auto saved = read_saved_text(directory_ / "aliases.json", json_file_bytes_max);
   if (!saved && saved.error().code != ec::not_found)
-    return tl::make_unexpected(saved.error());
+    return std::unexpected(saved.error());
   auto all = saved ? parse_json(as_text(*saved)) : nlohmann::json::object();
   for (const auto& [name, who] : added)
     all[name] = who.hex();
@@ -330,11 +330,11 @@ status home::set_aliases(const std::map<std::string, permalink>& added) const {
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {
   auto checked = check_home_format(directory_).and_then([&] { return verify_chain(chain, who); });
   if (!checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   const auto directory = directory_ / "contacts" / who.hex();
   auto here = read_versions(directory);
   if (!here)
-    return tl::make_unexpected(here.error());
+    return std::unexpected(here.error());
   for (std::size_t i = 0; i < here->size(); ++i)
     if (i >= chain.size() || (*here)[i] != chain[i])
       return fail(ec::version_conflict, "the node returned an older or different history of " + who.hex() + " than the one stored in " +
@@ -353,7 +353,7 @@ result<std::vector<identity_version>> home::load_chain(const permalink& who) con
       return own->versions;
   auto versions = read_versions(directory_ / "contacts" / who.hex());
   if (!versions)
-    return tl::make_unexpected(versions.error());
+    return std::unexpected(versions.error());
   if (versions->empty())
     return fail(ec::not_found, "identity " + who.hex() + " is not known here; fetch it with: signet id show " + who.hex());
   return verify_chain(*versions, who);
@@ -404,7 +404,7 @@ status home::pin(const std::string& url, const pinned_node& node, bool vouched) 
   }
   const auto held = lock_json_file("clusters.json");
   if (!held)
-    return tl::make_unexpected(held.error());
+    return std::unexpected(held.error());
   auto all = read_pins(directory_);
   all[url] = {{"cluster", node.cluster.hex()}, {"node_key", node.node_key.hex()}};
   return write_file(directory_ / "clusters.json", as_bytes(all.dump(2) + "\n"), true);
@@ -472,7 +472,7 @@ result<lane_file> home::load_lane(const own_identity& whose, const public_key& d
   if (!raw && raw.error().code == ec::not_found)
     return lane_file{};
   if (!raw)
-    return tl::make_unexpected(raw.error());
+    return std::unexpected(raw.error());
   auto parsed = parse_json(as_text(*raw));
   const auto damaged = fail(ec::corrupt, "cannot parse the outbox file " + file.string());
   if (!parsed.is_object())
@@ -523,13 +523,13 @@ result<home::lock> home::lock_lanes(const own_identity& whose) const { return lo
 
 result<home::lock> home::lock_json_file(const std::string& name) const {
   if (const auto owned = check_same_user(directory_ / name); !owned)
-    return tl::make_unexpected(owned.error());
+    return std::unexpected(owned.error());
   auto held = check_home_format(directory_).and_then([&] { return make_directory(directory_); }).and_then([&] {
     return lock_file(directory_ / "lock");
   });
   const auto raw = read_saved_text(directory_ / name, json_file_bytes_max);
   if (held && !raw && raw.error().code == ec::configuration)
-    return tl::make_unexpected(raw.error());
+    return std::unexpected(raw.error());
   if (held && (raw ? !parse_json(as_text(*raw)).is_object() : raw.error().code != ec::not_found))
     return fail(ec::configuration, "cannot read " + (directory_ / name).string() + " as a JSON object, so it is not changed; correct or remove it");
   return held;

@@ -28,7 +28,7 @@ result<pinned_node> find_token_node(const home& where, const own_identity& who, 
     return *pin;
   if (carries_identity)
     return client::probe(where, who, options);
-  return client::connect(where, who, options).map([&](const std::unique_ptr<client>& node) {
+  return client::connect(where, who, options).transform([&](const std::unique_ptr<client>& node) {
     try_announce_encryption_key(where, who, *node, warn);
     node->leave();
     return node->node();
@@ -40,14 +40,14 @@ result<pinned_node> find_token_node(const home& where, const own_identity& who, 
 result<key_rotation> rotate_identity(const home& where, const own_identity& old, const client_options& options,
                                      const warning_handler& warn) {
   if (const auto owned = check_same_user(old.directory); !owned)
-    return tl::make_unexpected(owned.error());
+    return std::unexpected(owned.error());
   // The login uses the old key, because the cluster does not know the new one yet.
   const auto node = client::connect(where, old, options);
   // The encryption keys are replaced first, so that the new signing key never announces one that may have leaked.
   const auto replaced = node.and_then([&](const auto& each) { return replace_encryption_keys(where, old, *each); });
   auto rotated = replaced.and_then([&] { return where.rotate(old); });
   if (!rotated)
-    return tl::make_unexpected(rotated.error());
+    return std::unexpected(rotated.error());
   const auto answer = publish_missing(**node, *rotated);
   (*node)->leave();
   if (!answer) {
@@ -56,7 +56,7 @@ result<key_rotation> rotate_identity(const home& where, const own_identity& old,
       (void)where.forget_newest(*rotated);
     else
       warn("the outcome is not known; the new keys are kept. Finish with: signet id publish " + old.name);
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   }
   if (!renew_announcement(where, *rotated, options, warn))
     warn("the new encryption key is not announced, so private messages to " + old.name +
@@ -73,7 +73,7 @@ result<issued_token> issue_token(const home& where, const own_identity& who, con
   const auto node =
       key.and_then([&](const auto&) { return find_token_node(where, who, options, carries_identity, warn); });
   if (!node)
-    return tl::make_unexpected(node.error());
+    return std::unexpected(node.error());
 
   token_claims claims;
   if (carries_identity) {

@@ -64,7 +64,7 @@ status inbox::subscribe(client& node) {
                                         {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_},
                                         reader_ ? &*reader_ : nullptr);
   if (!reader)
-    return tl::make_unexpected(reader.error());
+    return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
   subscribed_generation_ = connection_.generation();
   holding_cursor_.clear();
@@ -92,7 +92,7 @@ result<std::vector<clients::message>> inbox::receive(deadline until) {
   do {
     const auto done = connection_.run([&](client& node) { return receive_once(node, std::min(until, in(step)), out); });
     if (!done)
-      return tl::make_unexpected(done.error());
+      return std::unexpected(done.error());
     advance_cursor();
   } while (out.empty() && (in({}) < until || (is_subscribed() && needs_receive())));
   return out;
@@ -104,7 +104,7 @@ status inbox::receive_once(client& node, deadline until, std::vector<clients::me
   reader_->maintain_keys(cursor_);
   const auto got = health_.and_then([&] { return node.poll(); }).and_then([&] { return node.next(until); });
   if (!got || !*got)
-    return got.map([](const auto&) {});
+    return got.transform([](const auto&) {});
   const auto& publish = **got;
   // With explicit acknowledgements, a PUBACK only lets the node send more.
   if (auto acked = node.ack(publish); !acked)
@@ -131,7 +131,7 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
     }
     const auto opened = reader_->open(*message);
     if (!opened)
-      return tl::make_unexpected(opened.error());
+      return std::unexpected(opened.error());
     if (opened->is_note())
       reader_->history().mark_processed(*message);
     else

@@ -22,10 +22,10 @@ result<inbox_reader> inbox_reader::subscribe(const home& where, const own_identi
   auto history = read_history::begin(who.who(), who.directory, node.device(), node.node().cluster,
                                      earlier ? &earlier->history_ : nullptr);
   if (!history)
-    return tl::make_unexpected(history.error());
+    return std::unexpected(history.error());
   inbox_reader out{where, who, node, std::move(how), std::move(*history)};
   out.announce_key();
-  return out.start_delivery().map([&] { return std::move(out); });
+  return out.start_delivery().transform([&] { return std::move(out); });
 }
 
 status inbox_reader::start_delivery() {
@@ -35,14 +35,14 @@ status inbox_reader::start_delivery() {
     outer_builder<schema::SessionRequest> request;
     request.root().setDeliverFrom(value(how_.from));
     if (const auto asked = node_.publish(session_topic, request.finish()); !asked)
-      return tl::make_unexpected(asked.error());
+      return std::unexpected(asked.error());
   }
   if (how_.explicit_acks) {
     outer_builder<schema::SessionRequest> request;
     request.root().setExplicitAcks(true);
     const auto asked = node_.publish(session_topic, request.finish());
     if (!asked)
-      return tl::make_unexpected(asked.error());
+      return std::unexpected(asked.error());
     if (asked->code != mqtt::reason_code::success)
       return fail(ec::overloaded,
                   "the node refuses explicit acknowledgements: " + std::string{mqtt::name(asked->code)});
@@ -50,24 +50,24 @@ status inbox_reader::start_delivery() {
   return node_.subscribe({inbox_topic});
 }
 
-tl::expected<std::vector<inbox_entry>, std::string> inbox_reader::verify(bytes_view delivery) {
+std::expected<std::vector<inbox_entry>, std::string> inbox_reader::verify(bytes_view delivery) {
   auto entries = open_entries(delivery);
   if (!entries)
-    return tl::make_unexpected(render(entries.error()));
+    return std::unexpected(render(entries.error()));
   authors_.begin_delivery();
   for (const auto& entry : *entries) {
     if (auto violation = history_.follow(entry))
-      return tl::make_unexpected(std::move(*violation));
+      return std::unexpected(std::move(*violation));
     const auto* message = std::get_if<delivered_message>(&entry);
     const auto verdict = message ? authors_.verify(*message) : authorship::verified;
     if (verdict == authorship::verified)
       continue;
     // Every author of a message in this cluster is published in it, so an unknown author is a violation too.
     const auto author = message->header.author.hex();
-    return tl::make_unexpected("position " + to_string(message->position) + " holds a message " +
-                               (verdict == authorship::unknown_author
-                                    ? "by " + author + ", and the node does not prove who that is"
-                                    : "that its author, " + author + ", has not signed"));
+    return std::unexpected("position " + to_string(message->position) + " holds a message " +
+                           (verdict == authorship::unknown_author
+                                ? "by " + author + ", and the node does not prove who that is"
+                                : "that its author, " + author + ", has not signed"));
   }
   return std::move(*entries);
 }
@@ -75,7 +75,7 @@ tl::expected<std::vector<inbox_entry>, std::string> inbox_reader::verify(bytes_v
 status inbox_reader::acknowledge_up_to(inbox_position position) {
   outer_builder<schema::Position> request;
   request.root().setPosition(value(position));
-  return node_.publish("signet/v1/ack", request.finish()).map([](const client::acknowledged&) {});
+  return node_.publish("signet/v1/ack", request.finish()).transform([](const client::acknowledged&) {});
 }
 
 void inbox_reader::announce_key() {

@@ -28,7 +28,7 @@ public:
 
   /// All entries of a delivery, with signatures, authors and order verified; or why an honest node cannot have sent it.
   /// After a failure the connection must not be read any further.
-  tl::expected<std::vector<inbox_entry>, std::string> verify(bytes_view delivery);
+  std::expected<std::vector<inbox_entry>, std::string> verify(bytes_view delivery);
   /// A failure here means that verify() failed because of the connection.
   const status& last_lookup() const { return authors_.last_lookup(); }
   /// Takes a message that verify() has returned.

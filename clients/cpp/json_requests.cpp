@@ -28,12 +28,12 @@ result<std::uint64_t> client::post(const std::string& topic, nlohmann::json requ
   mqtt::publish packet;
   packet.topic = "signet/v1/" + topic;
   if (auto subscribed = subscribe_to_json(packet.topic); !subscribed)
-    return tl::make_unexpected(subscribed.error());
+    return std::unexpected(subscribed.error());
   request["id"] = ++last_correlation_;
   posted_[last_correlation_] = std::nullopt;
   packet.payload = to_bytes(as_bytes(request.dump() + "\n"));
   append(packet.payload, data);
-  return send(std::move(packet)).map([&] { return last_correlation_; });
+  return send(std::move(packet)).transform([&] { return last_correlation_; });
 }
 
 status client::follow_progress() { return subscribe_to_json("signet/v1/progress"); }
@@ -62,11 +62,11 @@ result<client::json_answer> client::answer_to(std::uint64_t id) {
     if (got && !*got)
       return fail(ec::unknown_outcome, "the request timed out");
     if (auto kept = got.and_then([&](auto& packet) { return keep(std::move(*packet)); }); !kept)
-      return tl::make_unexpected(kept.error());
+      return std::unexpected(kept.error());
   }
   auto out = std::move(*posted_.extract(id).mapped());
   if (out.fields.contains("error"))
-    return tl::make_unexpected(refusal_of(out.fields));
+    return std::unexpected(refusal_of(out.fields));
   return out;
 }
 
@@ -84,7 +84,7 @@ result<wall_ms> client::cluster_time() {
   using namespace std::chrono_literals;
   if (!told_time_ || in({}) > told_time_->second + 10s)
     if (const auto asked = ask_json("readers", nlohmann::json::object()); !asked)
-      return tl::make_unexpected(asked.error());
+      return std::unexpected(asked.error());
   if (!told_time_)
     return fail(ec::malformed, "the node's answer has no cluster time");
   const auto local = local_time();

@@ -17,7 +17,7 @@ bool is_about(const receipt& said, const built_batch& batch) {
 }
 
 struct stop_classifier {
-  result<std::string> operator()(const error& problem) const { return tl::make_unexpected(problem); }
+  result<std::string> operator()(const error& problem) const { return std::unexpected(problem); }
   result<std::string> operator()(const outcome_unknown& stop) const { return fail(ec::unknown_outcome, stop.detail); }
   result<std::string> operator()(const batch_not_taken& stop) const {
     if (stop.reason == "no_quorum" || stop.reason == name(ec::disk_full))
@@ -38,7 +38,7 @@ bool is_about_contents(outcome_code code) {
 }
 
 status lane_delivery::load() {
-  return place_.load().map([&](lane_file loaded) { lane_ = std::move(loaded); });
+  return place_.load().transform([&](lane_file loaded) { lane_ = std::move(loaded); });
 }
 
 status lane_delivery::append(std::span<const unsigned_message> messages, std::span<const encryption_key> readers,
@@ -67,36 +67,36 @@ lane_delivery::delivery_result lane_delivery::deliver(client& node) {
   return {std::move(stopped), place_.save(lane_)};
 }
 
-tl::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const built_batch& batch) {
+std::expected<receipt, delivery_stop> lane_delivery::publish(client& node, const built_batch& batch) {
   // A receipt that refused an earlier attempt with the same bytes must not be taken for the answer to this one.
   while (const auto stale = node.take_queued(receipts_topic))
     (void)node.ack(*stale);
   const auto id = node.start_publish(outbox_topic, batch.serialised);
   if (!id)
-    return tl::make_unexpected(outcome_unknown{id.error().context});
+    return std::unexpected(outcome_unknown{id.error().context});
   return await_receipt(node, *id, batch, reason_);
 }
 
-tl::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
-                                                   std::string& reason) {
+std::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
+                                                    std::string& reason) {
   const auto acked = node.finish_publish(id);
   if (!acked)
-    return tl::make_unexpected(outcome_unknown{acked.error().context});
+    return std::unexpected(outcome_unknown{acked.error().context});
   reason = acked->reason;
   if (acked->code == mqtt::reason_code::quota_exceeded || reason == "no_quorum")
-    return tl::make_unexpected(batch_not_taken{acked->code, reason});
+    return std::unexpected(batch_not_taken{acked->code, reason});
   for (const auto until = in(node.timeout());;) {
     const auto got = node.next(until, receipts_topic);
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
-      return tl::make_unexpected(outcome_unknown{"timed out waiting for the receipt"});
+      return std::unexpected(outcome_unknown{"timed out waiting for the receipt"});
     (void)node.ack(**got);
     auto answer = open_receipt((*got)->payload);
     if (!answer || !is_about(*answer, batch))
       continue;
     if (!answer->problem.empty())
-      return tl::make_unexpected(batch_refused{answer->problem, answer->retry_after_ms});
+      return std::unexpected(batch_refused{answer->problem, answer->retry_after_ms});
     return std::move(*answer);
   }
 }
@@ -165,13 +165,13 @@ bool lane_delivery::take_accepted(const std::optional<lane_tail>& end) {
 status lane_delivery::renew_keys(client& node) {
   const auto readers = find_changed_readers(lane_, place_, node, warn_);
   if (!readers || readers->empty())
-    return readers.map([](const auto&) {});
+    return readers.transform([](const auto&) {});
   const auto end = ask_lane_end(node, place_.between.recipient);
   if (!end)
     return {}; // the connection has failed, which the next publication reports
   if (is_renewed(lane_, place_))
     if (const auto restored = restore_accepted_versions(end); !restored)
-      return tl::make_unexpected(restored.error());
+      return std::unexpected(restored.error());
   take_accepted(end);
   return sign_or_undo(set_aside_outdated(lane_, place_), *readers);
 }
@@ -186,7 +186,7 @@ result<bool> lane_delivery::restore_accepted_versions(const std::optional<lane_t
   lane_.waiting.insert(lane_.waiting.end(), accepted.begin(), accepted.end());
   lane_.refused.clear();
   lane_.tail = {lane_.waiting.back().n, lane_.waiting.back().link};
-  return sign_or_undo(behind).map([] { return true; });
+  return sign_or_undo(behind).transform([] { return true; });
 }
 
 result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
@@ -206,7 +206,7 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
     return false;
   if (said.code == outcome_code::gap && !lane_.taken.empty())
     if (const auto noted = note_erased_elsewhere(place_.between.who, node, lane_.taken); !noted)
-      return tl::make_unexpected(noted.error());
+      return std::unexpected(noted.error());
   if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
     warn_("the node has lost " + std::to_string(count) + (count == 1 ? " message" : " messages") +
           " that it had accepted; resending");
@@ -219,7 +219,7 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   lane_.tail = {lane_.waiting.back().n, lane_.waiting.back().link};
   warn_("messages that a node reported as refused were accepted after all");
   went_back_ = true;
-  return sign_or_undo(behind).map([] { return true; });
+  return sign_or_undo(behind).transform([] { return true; });
 }
 
 lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
@@ -248,7 +248,7 @@ lane_delivery::stop lane_delivery::refuse_first(const receipt::line& line) {
 status lane_delivery::refuse_waiting(std::size_t resent) {
   lane_.take(resent);
   lane_.refuse(lane_.waiting.size());
-  return sign_or_undo({}).map([&] { count_off(0, counted_.refused); });
+  return sign_or_undo({}).transform([&] { count_off(0, counted_.refused); });
 }
 
 std::size_t lane_delivery::taken_bytes() const {

@@ -47,8 +47,8 @@ result<std::string> classify_stop(const delivery_stop& stop);
 inline const std::string outbox_topic = "signet/v1/outbox";
 /// Waits for the answer to a batch that client::start_publish() has sent. Answers come in the order of their batches.
 /// `reason` receives that of the PUBACK.
-tl::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
-                                                   std::string& reason);
+std::expected<receipt, delivery_stop> await_receipt(client& node, mqtt::packet_id id, const built_batch& batch,
+                                                    std::string& reason);
 
 /// Whether this refusal removes one message from its lane and lets the others continue.
 bool is_about_contents(outcome_code code);
@@ -100,7 +100,7 @@ private:
   using stop = std::optional<delivery_stop>;
   stop send_batch(client& node);
   stop refuse_too_large(client& node);
-  tl::expected<receipt, delivery_stop> publish(client& node, const built_batch& batch);
+  std::expected<receipt, delivery_stop> publish(client& node, const built_batch& batch);
   void notify(std::size_t index, const receipt::line& line);
   void take(std::span<const receipt::line> lines);
   /// Whether the first waiting message is worth sending again.

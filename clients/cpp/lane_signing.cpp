@@ -26,7 +26,7 @@ status check_contents(const message_draft& draft, const lane_tail& tail) {
   if (draft.body.size() <= body_bytes_max / 2 && is_clean_text(as_bytes(draft.type), type_bytes_max) &&
       is_clean_text(as_bytes(draft.content_type), type_bytes_max))
     return {};
-  return make_message(draft, next(tail.n), tail.link).map([](const built_message&) {});
+  return make_message(draft, next(tail.n), tail.link).transform([](const built_message&) {});
 }
 
 /// In the clear if there are no readers. If `key` is empty, it receives the new key.
@@ -34,7 +34,7 @@ result<built_message> make_for(std::span<const encryption_key> readers, const me
                                const public_key& signer, lane_tail& tail, std::optional<box_key>& key) {
   if (readers.empty())
     return make_message(draft, tail);
-  const auto make_key = [&] { return make_box_key(readers).map([&](box_key made) { key = std::move(made); }); };
+  const auto make_key = [&] { return make_box_key(readers).transform([&](box_key made) { key = std::move(made); }); };
   return check_contents(draft, tail).and_then([&] { return key ? status{} : make_key(); }).and_then([&] {
     const opened_box contents{*key, {draft.type, draft.content_type, draft.thread, draft.reply_to, draft.body}};
     return make_message(boxed(draft, contents, signer, tail), tail);
@@ -46,13 +46,13 @@ result<built_message> make_for(std::span<const encryption_key> readers, const me
 result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to) {
   auto who = where.load(author);
   if (!who)
-    return tl::make_unexpected(who.error());
+    return std::unexpected(who.error());
   auto recipient = where.resolve(to);
   if (!recipient)
-    return tl::make_unexpected(recipient.error());
+    return std::unexpected(recipient.error());
   auto key = where.load_key(*who, key_purpose::sign);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   return correspondence{std::move(*who), *recipient, std::make_shared<const signing_key>(std::move(*key))};
 }
 
@@ -84,7 +84,7 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
     draft.body = to_bytes(as_bytes(each.body));
     auto made = make_for(readers, draft, of.between.key->public_half(), lane.tail, key);
     if (!made)
-      return tl::make_unexpected(made.error());
+      return std::unexpected(made.error());
     lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body), {}, each.tag});
   }
   return {};
@@ -127,12 +127,12 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
         return fail(ec::not_private, "a queued private message cannot be renumbered without its recipient's keys");
       const auto key = readers.empty() ? result<box_key>{box->key} : make_box_key(readers);
       if (!key)
-        return tl::make_unexpected(key.error());
+        return std::unexpected(key.error());
       draft = boxed(std::move(draft), {*key, box->contents}, signer, lane.tail);
     }
     auto made = make_message(draft, lane.tail);
     if (!made)
-      return tl::make_unexpected(made.error());
+      return std::unexpected(made.error());
     lane.waiting.push_back({lane.tail.n, made->link, std::move(made->body), {}, each.tag});
   }
   return {};

@@ -7,7 +7,7 @@ namespace signet::client_core {
 status message_opener::load_keys(const message_header& of) {
   for (const auto& name : where_.names())
     if (const auto own = where_.load(name); own && own->who() == of.recipient)
-      return load_encryption_keys(*own, of.cluster).map([&](std::vector<encryption_secret> keys) {
+      return load_encryption_keys(*own, of.cluster).transform([&](std::vector<encryption_secret> keys) {
         keys_ = std::move(keys);
       });
   return {};
@@ -17,7 +17,7 @@ result<opened_message> message_opener::open(const delivered_message& message, de
   const auto& header = message.header;
   const auto object = read_object(message.body);
   if (!object)
-    return tl::make_unexpected(object.error());
+    return std::unexpected(object.error());
   opened_message out{{std::string{object->type}, std::string{object->content_type}, header.thread, header.reply_to,
                       to_bytes(object->body)},
                      object->type == private_type};
@@ -32,7 +32,7 @@ result<opened_message> message_opener::open(const delivered_message& message, de
   auto box = open_box(object->body, header, message.signer, keys_);
   if (!box) { // another command may have made a key meanwhile
     if (auto loaded = load_keys(header); !loaded)
-      return tl::make_unexpected(loaded.error());
+      return std::unexpected(loaded.error());
     box = open_box(object->body, header, message.signer, keys_);
   }
   if (box)

@@ -7,7 +7,7 @@ namespace signet::client_core {
 result<mqtt::publish> next_report(client& node) {
   auto got = node.next(in(std::chrono::seconds{30}));
   if (!got)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   if (!*got)
     return fail(
         ec::unknown_outcome,

@@ -34,13 +34,13 @@ result<decoded_notice> to_notice(schema::SessionNotice::Reader notice) {
 result<node_payload> decode_payload(bytes_view raw) {
   const auto wrap = [](auto decoded) { return node_payload{std::move(decoded)}; };
   if (has_root<schema::Delivery>(raw))
-    return open_entries(raw).map(wrap);
+    return open_entries(raw).transform(wrap);
   if (has_root<schema::Receipt>(raw))
-    return open_receipt(raw).map(wrap);
+    return open_receipt(raw).transform(wrap);
   if (has_root<schema::SessionNotice>(raw))
-    return read_outer<schema::SessionNotice>(raw, delivery_bytes_max, to_notice).map(wrap);
+    return read_outer<schema::SessionNotice>(raw, delivery_bytes_max, to_notice).transform(wrap);
   if (has_root<schema::IdentityAnswer>(raw))
-    return read_identity_answer(raw).map(wrap);
+    return read_identity_answer(raw).transform(wrap);
   return fail(ec::malformed,
               "the input contains an unknown kind of message of " + std::to_string(raw.size()) + " bytes");
 }

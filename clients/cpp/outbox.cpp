@@ -76,7 +76,7 @@ status outbox::open() {
 }
 
 result<correspondence> outbox::correspondence_with(const permalink& recipient) const {
-  return where_.load_key(who_, key_purpose::sign).map([&](signing_key key) {
+  return where_.load_key(who_, key_purpose::sign).transform([&](signing_key key) {
     return correspondence{who_, recipient, std::make_shared<const signing_key>(std::move(key))};
   });
 }
@@ -86,7 +86,7 @@ result<std::vector<encryption_key>> outbox::find_keys(const permalink& recipient
   const auto asked = run([&](client& node) {
     keys = choose_readers(where_, node, who_.who(), recipient, privacy_, warn_, &bots_);
     const bool is_decided = keys || keys.error().code == ec::not_private || keys.error().code == ec::unknown_identity;
-    return is_decided ? status{} : tl::make_unexpected(keys.error());
+    return is_decided ? status{} : std::unexpected(keys.error());
   });
   return asked.and_then([&] { return keys; });
 }
@@ -102,16 +102,16 @@ result<std::vector<clients::receipt>> outbox::send(const std::string& to, std::s
                        clients::receipt{send_status::refused, between->recipient.hex(), {}, false, reason});
   }
   if (!keys)
-    return tl::make_unexpected(keys.error());
+    return std::unexpected(keys.error());
   std::vector<unsigned_message> prepared;
   for (const auto& each : messages) {
     auto message = to_unsigned(each);
     if (!message)
-      return tl::make_unexpected(message.error());
+      return std::unexpected(message.error());
     if (!each.file.empty()) {
       auto uploaded = files.upload(each.file, !keys->empty());
       if (!uploaded)
-        return tl::make_unexpected(uploaded.error());
+        return std::unexpected(uploaded.error());
       message->attach(std::move(*uploaded));
     }
     prepared.push_back(std::move(*message));
@@ -124,12 +124,12 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
                                                                 std::span<const encryption_key> readers) {
   std::optional<wall_ms> cluster_time;
   const auto find_time = [&](client& node) {
-    return node.cluster_time().map([&](wall_ms found) { cluster_time = found; });
+    return node.cluster_time().transform([&](wall_ms found) { cluster_time = found; });
   };
   const auto asked = std::ranges::any_of(messages, &unsigned_message::ttl_s) ? run(find_time) : status{};
   const auto lock = asked.and_then([&] { return where_.lock_lanes(who_); });
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   std::vector<clients::receipt> out;
   const auto on_outcome = [&](const message_outcome& said) {
     const auto settled = final_receipt(said, between.recipient);
@@ -143,7 +143,7 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
     return lane.append(messages, readers, cluster_time);
   });
   if (!stored)
-    return tl::make_unexpected(stored.error());
+    return std::unexpected(stored.error());
   // A message counts as refused unless a node accepts it or it is still in the lane at the end.
   for (const auto& each : lane.waiting().last(messages.size()))
     out.push_back(receipt_for(each, between.recipient, send_status::refused));
@@ -183,9 +183,9 @@ result<std::string> outbox::deliver(lane_delivery& lane, const permalink& recipi
       reason = give_up(lane, recipient, blocked->lost_from);
       return {};
     }
-    return classify_stop(*ended.stopped).map([&](std::string why) { reason = std::move(why); });
+    return classify_stop(*ended.stopped).transform([&](std::string why) { reason = std::move(why); });
   });
-  return done.map([&] { return reason; });
+  return done.transform([&] { return reason; });
 }
 
 result<std::vector<clients::receipt>> outbox::flush() {
@@ -195,7 +195,7 @@ result<std::vector<clients::receipt>> outbox::flush() {
     return where_.lane_recipients(who_, own.key->public_half(), connection_.cluster());
   });
   if (!recipients)
-    return tl::make_unexpected(recipients.error());
+    return std::unexpected(recipients.error());
   std::vector<clients::receipt> queued;
   result<std::string> stopped;
   for (const auto& recipient : *recipients) {
@@ -206,7 +206,7 @@ result<std::vector<clients::receipt>> outbox::flush() {
     };
     lane_delivery lane{{where_, *between, connection_.cluster()}, on_outcome, warn_};
     if (const auto loaded = lane.load(); !loaded)
-      return tl::make_unexpected(loaded.error());
+      return std::unexpected(loaded.error());
     // If no node could be used for one lane, the others do not wait for the timeout again.
     if (!lane.waiting().empty() && (stopped || !is_transient(stopped.error().code)))
       stopped = deliver(lane, recipient);

@@ -53,7 +53,7 @@ status partial_download::finish_sync() {
   size_bytes_ = synced_bytes_;
   if (::ftruncate(file_.get(), static_cast<off_t>(size_bytes_)) != 0)
     return io_failure("saving a file");
-  return tl::make_unexpected(synced.error());
+  return std::unexpected(synced.error());
 }
 
 status partial_download::write(std::uint64_t at, bytes_view content) {

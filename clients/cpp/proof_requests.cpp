@@ -8,13 +8,13 @@ result<std::string> request_proof(client& node, const std::string& request, std:
                                   const refusal_reader& read_refusal) {
   const std::string topic = "signet/v1/seal";
   if (const auto subscribed = node.subscribe({topic}); !subscribed)
-    return tl::make_unexpected(subscribed.error());
+    return std::unexpected(subscribed.error());
   for (const auto until = in(wait);;) {
     const auto got = node.publish(topic, to_bytes(as_bytes(request))).and_then([&](const auto&) {
       return node.next(in(node.timeout()), topic);
     });
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     if (!*got)
       return fail(ec::unknown_outcome, "the proof request timed out");
     std::string answer{as_text((*got)->payload)};

@@ -57,7 +57,7 @@ result<core::own_identity> load_or_make_identity(const core::home& where, const 
   if (auto known = where.load(name); known || known.error().code != ec::not_found)
     return known;
   return where.make_identity(name).and_then([](const core::own_identity& made) {
-    return core::note_how_it_reads(made, core::reads_with::signet).map([&] { return made; });
+    return core::note_how_it_reads(made, core::reads_with::signet).transform([&] { return made; });
   });
 }
 
@@ -168,7 +168,7 @@ std::vector<client*> client::wait(std::span<client* const> clients, std::chrono:
       return ready;
     if (::poll(sockets.data(), sockets.size(), static_cast<int>(std::min(left, keep_alive_step).count())) < 0 &&
         errno != EINTR)
-      throw_error(io_failure("waiting for the nodes").value());
+      throw_error(io_failure("waiting for the nodes").error());
   }
 }
 

@@ -22,7 +22,7 @@ result<std::size_t> count_published(const client::identity_answer& answer, const
 
 result<client::identity_answer> publish_missing(client& to, const own_identity& who) {
   if (auto subscribed = to.subscribe({"signet/v1/identity"}); !subscribed)
-    return tl::make_unexpected(subscribed.error());
+    return std::unexpected(subscribed.error());
   auto answer = to.lookup(who.who());
   if (!answer)
     return answer;
@@ -36,7 +36,7 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
       // Our versions are checked when they are made. Only one refusal can be right, and it can be shown.
       if (auto shown = to.lookup(who.who()))
         if (auto other = count_published(*shown, who); !other)
-          return tl::make_unexpected(other.error());
+          return std::unexpected(other.error());
       return fail(ec::unknown_outcome, "the node answers \"" + answer->code + "\" to " + version);
     }
     published = count_published(*answer, who);
@@ -44,7 +44,7 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
       return fail(ec::unknown_outcome, "the node says that " + version + " is published, but does not return it");
   }
   if (!published)
-    return tl::make_unexpected(published.error());
+    return std::unexpected(published.error());
   return answer;
 }
 

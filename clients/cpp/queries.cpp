@@ -31,7 +31,7 @@ result<query_reply> query_bot(client& node, const permalink& bot, const std::str
   if (!answer && answer.error().code == ec::not_authorized)
     return fail_explained(ec::not_authorized, answer.error().context);
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   const auto& fields = answer->fields;
   const auto has_text = [&](const char* field) { return fields.contains(field) && fields[field].is_string(); };
   if (has_text("type") && has_text("text"))
@@ -50,7 +50,7 @@ result<query_reply> query_bot(failover_connection& nodes, const permalink& bot, 
     reply = query_bot(node, bot, name, text, actor);
     // Any failure of this function closes the connection, which an unknown or forbidden query must not do.
     const bool is_decided = reply || reply.error().code == ec::not_found || reply.error().code == ec::not_authorized;
-    return is_decided ? status{} : tl::make_unexpected(reply.error());
+    return is_decided ? status{} : std::unexpected(reply.error());
   });
   return asked.and_then([&] { return reply; });
 }

@@ -56,7 +56,7 @@ status read_history::inherit(const home& where, const own_identity& reader) {
 result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
   auto items = open_delivery(raw);
   if (!items)
-    return tl::make_unexpected(items.error());
+    return std::unexpected(items.error());
   std::vector<inbox_entry> out;
   for (const auto& item : *items) {
     if (const auto* reference = std::get_if<delivered_reference>(&item)) {
@@ -65,7 +65,7 @@ result<std::vector<inbox_entry>> open_entries(bytes_view raw) {
     }
     auto messages = verify_bundle(std::get<unverified_bundle>(item));
     if (!messages)
-      return tl::make_unexpected(messages.error());
+      return std::unexpected(messages.error());
     std::move(messages->begin(), messages->end(), std::back_inserter(out));
   }
   return out;
@@ -76,7 +76,7 @@ result<read_history> read_history::begin(const permalink& reader, const std::fil
                                          const read_history* earlier) {
   const auto path = directory / "read" / (file_prefix(device) + cluster.hex());
   const auto file = earlier && earlier->file_->path() == path ? earlier->file_ : std::make_shared<history_file>(path);
-  return file->refresh().map([&] { return read_history{reader, cluster, file}; });
+  return file->refresh().transform([&] { return read_history{reader, cluster, file}; });
 }
 
 std::optional<std::string> read_history::follow(const inbox_entry& entry) {

@@ -19,7 +19,7 @@ std::vector<bytes> octets_in(const nlohmann::json& list) {
 status ask_for_readers(const home& where, client& node, const permalink& whose, readers_found& out) try {
   const auto answer = node.ask_json("readers", {{"people", {whose.hex()}}});
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   const auto& person = answer->fields.at("people").at(0);
   out.inbox_end = inbox_position{answer->fields.at("inbox_end").get<std::uint64_t>()};
   out.acknowledged = inbox_position{answer->fields.at("acknowledged").get<std::uint64_t>()};
@@ -132,14 +132,14 @@ void merge_records(bytes_view remembered, std::span<const identity_version> chai
 result<readers_found> look_up_readers(const home& where, client& node, const permalink& whose, bool has_waited) {
   readers_found out;
   if (auto asked = ask_for_readers(where, node, whose, out); !asked)
-    return tl::make_unexpected(asked.error());
+    return std::unexpected(asked.error());
   const bool is_called_bot = std::exchange(out.is_bot, false);
   const auto file = readers_file(where, node.node().cluster, whose);
   if (!std::filesystem::exists(file.parent_path()))
     return out;
   const auto chain = where.load_chain(whose);
   if (!chain)
-    return tl::make_unexpected(chain.error());
+    return std::unexpected(chain.error());
   const auto before = read_remembered(file);
   merge_records(before, *chain, out);
   // A bot that has been removed keeps its identity.
@@ -150,7 +150,7 @@ result<readers_found> look_up_readers(const home& where, client& node, const per
   if (now == before)
     return out;
   if (has_waited || out.is_bot || !out.records.empty())
-    return write_file(file, now, true).map([&] { return out; });
+    return write_file(file, now, true).transform([&] { return out; });
   out.key_wait = std::chrono::seconds{has_replaced_all_devices(*chain) ? 5 : 1};
   return out;
 }
@@ -203,7 +203,7 @@ result<std::vector<encryption_key>> choose_readers(const home& where, client& no
   if (theirs && theirs->key_wait.count() > 0)
     theirs = wait_for_announcement(where, node, recipient, theirs->key_wait);
   if (!theirs)
-    return tl::make_unexpected(theirs.error());
+    return std::unexpected(theirs.error());
   const auto name = where.name_of(recipient);
   if (theirs->has_new_device)
     warn(name + " has a new device");
@@ -217,12 +217,12 @@ result<std::vector<encryption_key>> choose_readers(const home& where, client& no
   if (add_keys(*theirs).empty())
     return fail(ec::not_private, name + ": " + why_not_private(*theirs) + ". " + std::string{plaintext_remedy});
   if (const auto checked = check_stale_keys(*theirs, name, warn); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   const auto is_able = [](const reader_record& each) { return each.can_read() && !is_invitation(each); };
   if (const auto able = static_cast<std::size_t>(std::ranges::count_if(theirs->records, is_able));
       able < theirs->devices)
     warn(std::to_string(theirs->devices - able) + " of the devices of " + name + " cannot read this");
-  return find_readers(where, node, author).map(add_keys);
+  return find_readers(where, node, author).transform(add_keys);
 }
 
 } // namespace signet::client_core

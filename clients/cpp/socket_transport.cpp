@@ -119,7 +119,7 @@ result<std::shared_ptr<SSL_CTX>> load_authorities(const std::string& ca_file) {
   if (auto shared = known.lock())
     return shared;
   if (auto checked = check_pem_file_size(ca_file); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   ERR_clear_error();
   std::shared_ptr<SSL_CTX> out{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   if (!out || (ca_file.empty() ? SSL_CTX_set_default_verify_paths(out.get())
@@ -173,7 +173,7 @@ public:
   result<bytes> read(deadline until) override {
     const auto buffer = scratch_buffer();
     return complete([&] { return SSL_read(tls_.get(), buffer.data(), static_cast<int>(buffer.size())); }, until)
-        .map([&](int count) { return bytes(buffer.begin(), buffer.begin() + count); });
+        .transform([&](int count) { return bytes(buffer.begin(), buffer.begin() + count); });
   }
 
   std::optional<bytes> exporter(const std::string& label) override {
@@ -210,7 +210,7 @@ private:
       }
       const auto input = send_output(until).and_then([&] { return below_.read(until); });
       if (!input || input->empty())
-        return input.map([](const bytes&) { return 0; });
+        return input.transform([](const bytes&) { return 0; });
       BIO_write(SSL_get_rbio(tls_.get()), input->data(), static_cast<int>(input->size()));
     }
   }
@@ -227,11 +227,11 @@ result<std::unique_ptr<client_transport>> open_socket_transport(const node_url& 
   const auto context = url.tls() ? load_authorities(trust.ca_file) : std::shared_ptr<SSL_CTX>{};
   auto socket = context.and_then([&](const auto&) { return connect_to_host(url, until, advice); });
   if (!socket)
-    return tl::make_unexpected(socket.error());
+    return std::unexpected(socket.error());
   if (!url.tls())
     return std::make_unique<tcp_transport>(std::move(*socket));
   auto out = std::make_unique<tls_transport>(std::move(*socket), *context);
-  return out->handshake(url, trust, until, advice).map([&] {
+  return out->handshake(url, trust, until, advice).transform([&] {
     return std::unique_ptr<client_transport>{std::move(out)};
   });
 }

@@ -42,7 +42,7 @@ status note_erased_elsewhere(const own_identity& who, client& node, std::span<co
     links.push_back(each.link.hex());
   auto answer = node.ask_json("readers", {{"erased", links}});
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   const auto& erased = answer->fields["erased"];
   for (const auto& each : messages)
     if (std::count(erased.begin(), erased.end(), each.link.hex()) > 0)

@@ -12,7 +12,7 @@ result<bytes> read_plain_chunks(const descriptor& file, const attachment_metadat
 }
 
 result<bytes> read_stored_chunk(const descriptor& file, const attachment_metadata& metadata, std::uint32_t chunk) {
-  return read_plain_chunks(file, metadata, chunk, 1).map([&](bytes plain) {
+  return read_plain_chunks(file, metadata, chunk, 1).transform([&](bytes plain) {
     return metadata.lock(chunk, std::move(plain));
   });
 }
@@ -21,7 +21,7 @@ bytes_view tag_of_chunk(bytes_view encrypted) { return encrypted.last(chunk_byte
 
 } // namespace
 
-tl::unexpected<error> file_has_changed() {
+std::unexpected<error> file_has_changed() {
   return fail(ec::wrong_hash, "the file has changed while it was sent; send it again");
 }
 
@@ -37,9 +37,10 @@ result<upload_source> upload_source::make(const descriptor& file, const attachme
       std::ranges::copy(tag_of_chunk(*stored), tags->at(chunk).begin());
     return stored;
   };
-  return file_tree::make(metadata.owner, metadata.stored().size_bytes, read_and_keep_tag).map([&](file_tree tree) {
-    return upload_source{file, metadata, std::move(tree), tags};
-  });
+  return file_tree::make(metadata.owner, metadata.stored().size_bytes, read_and_keep_tag)
+      .transform([&](file_tree tree) {
+        return upload_source{file, metadata, std::move(tree), tags};
+      });
 }
 
 result<bytes> upload_source::read_chunks(std::uint32_t first, std::uint32_t count) const {

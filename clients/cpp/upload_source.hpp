@@ -14,7 +14,7 @@
 namespace signet::client_core {
 
 /// wrong_hash, with advice for the user.
-tl::unexpected<error> file_has_changed();
+std::unexpected<error> file_has_changed();
 
 class upload_source {
 public:

@@ -45,7 +45,7 @@ public:
   result<bool> continue_read(deadline until) {
     auto input = input_.empty() ? below_.read(until) : std::move(input_);
     if (!input)
-      return tl::make_unexpected(input.error());
+      return std::unexpected(input.error());
     input_ = std::move(*input);
     if (input_.empty() || !finish_read_)
       return false;
@@ -154,7 +154,7 @@ private:
 result<std::unique_ptr<client_transport>> open_websocket_transport(std::unique_ptr<client_transport> below,
                                                                    const node_url& url, deadline until) {
   auto out = std::make_unique<websocket_transport>(std::move(below));
-  return out->handshake(url, until).map([&] { return std::unique_ptr<client_transport>{std::move(out)}; });
+  return out->handshake(url, until).transform([&] { return std::unique_ptr<client_transport>{std::move(out)}; });
 }
 
 } // namespace signet::client_core

@@ -13,7 +13,7 @@ std::string run_in(const std::string& name) {
 }
 
 result<std::vector<std::string>> list_series(const storage::backup_target& in) {
-  return in.list(std::string{series_directory}, ".backup").map([](std::vector<std::string> names) {
+  return in.list(std::string{series_directory}, ".backup").transform([](std::vector<std::string> names) {
     std::erase_if(names, [](const std::string& name) { return !storage::is_run_name(run_in(name)); });
     return names;
   });
@@ -37,7 +37,7 @@ result<std::string> add_backup(const storage::backup_target& to, const public_ke
   const auto ending = "-" + hash(label::backup, {as_bytes("gateway"), gateway.view()}).hex().substr(0, 16) + ".backup";
   auto names = list_series(to);
   if (!names)
-    return tl::make_unexpected(names.error());
+    return std::unexpected(names.error());
   if (!std::ranges::all_of(*names, [&](const std::string& name) { return name.ends_with(ending); }))
     return fail(ec::configuration,
                 to.url_of("") +
@@ -45,7 +45,7 @@ result<std::string> add_backup(const storage::backup_target& to, const public_ke
                     "empty home; otherwise choose another location");
   const auto sequence = names->empty() ? 1 : storage::sequence_of(run_in(names->back())) + 1;
   names->push_back(std::string{series_directory} + storage::new_run_name(sequence, system_clock().wall()) + ending);
-  return to.put(names->back(), document).map([&] {
+  return to.put(names->back(), document).transform([&] {
     if (const auto deleted = delete_old_backups(to, *names); !deleted)
       warn("old backups were not deleted: " + render(deleted.error()));
     return to.url_of(names->back());

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t csv_columns_max = 16'384, csv_cells_max = 4'000'000, csv_title_rows_max = 50;
 
-tl::unexpected<error> refuse_csv_line(ec code, std::size_t line, const std::string& why) {
+std::unexpected<error> refuse_csv_line(ec code, std::size_t line, const std::string& why) {
   return fail(code, "line " + std::to_string(line) + ": " + why);
 }
 
@@ -105,7 +105,7 @@ result<csv_table> read_csv_headings(csv_reader& from, std::string_view key_headi
   while (out.titles.size() <= csv_title_rows_max) {
     auto row = from.read_filled_row();
     if (!row)
-      return tl::make_unexpected(row.error());
+      return std::unexpected(row.error());
     if (row->cells.empty())
       break;
     out.headings = std::move(*row);
@@ -121,7 +121,7 @@ result<csv_table> read_csv_rows(csv_reader& from, csv_table table, std::string_v
   for (std::size_t cells = 0;;) {
     auto row = from.read_filled_row();
     if (!row)
-      return tl::make_unexpected(row.error());
+      return std::unexpected(row.error());
     if (row->cells.empty())
       return table;
     cells += row->cells.size();
@@ -187,7 +187,7 @@ result<csv_table> parse_csv(std::string_view text, std::string_view key_heading)
     if (table.error().code != ec::not_found)
       problem = table.error();
   }
-  return tl::make_unexpected(problem);
+  return std::unexpected(problem);
 }
 
 } // namespace signet::gateway

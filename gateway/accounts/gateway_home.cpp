@@ -52,7 +52,7 @@ result<client_core::home::lock> gateway_home::lock_accounts() const {
 }
 
 result<std::vector<std::string>> gateway_home::account_names() const {
-  return list_directory(accounts()).map([](const std::vector<std::filesystem::path>& files) {
+  return list_directory(accounts()).transform([](const std::vector<std::filesystem::path>& files) {
     std::vector<std::string> out;
     for (const auto& each : files)
       if (each.extension() == ".json" && is_account_name(each.stem().string()))
@@ -73,7 +73,7 @@ result<account_config_ptr> gateway_home::load(const std::string& name) const {
   const auto text = saved.and_then(
       [&](const secret_bytes& content) { return read_utf8_text(content.view(), account_file(name).string()); });
   auto out = text.and_then([&](std::string_view json) {
-    return parse_account(name, json).map_error([&](error problem) {
+    return parse_account(name, json).transform_error([&](error problem) {
       problem.context = account_file(name).string() + ": " + problem.context;
       return problem;
     });
@@ -101,7 +101,7 @@ status gateway_home::remove(const std::string& name, std::set<account_id> ids) c
     ids.insert((*account)->id);
   std::error_code problem;
   if (!is_account_name(name) || (ids.empty() && !std::filesystem::exists(account_file(name), problem)))
-    return account.map([](const account_config_ptr&) {});
+    return account.transform([](const account_config_ptr&) {});
   auto recorded = make_owner_directory(removals());
   for (const auto& each : ids)
     recorded = recorded.and_then([&] { return client_core::write_file(removal_file(each, name), {}, true); });
@@ -114,7 +114,7 @@ status gateway_home::remove(const std::string& name, std::set<account_id> ids) c
 
 result<std::map<account_id, std::string>> gateway_home::read_removals() const {
   constexpr auto id_digits = 2 * account_id::size;
-  return list_directory(removals()).map([](const std::vector<std::filesystem::path>& files) {
+  return list_directory(removals()).transform([](const std::vector<std::filesystem::path>& files) {
     std::map<account_id, std::string> out;
     for (const auto& each : files) {
       const auto name = each.filename().string();

@@ -19,7 +19,7 @@ struct backup_contents {
 };
 
 status add_file(backup_contents& to, const gateway_home& from, const fs::path& file) {
-  return read_file(file, backup_bytes_max).map([&](const bytes& content) {
+  return read_file(file, backup_bytes_max).transform([&](const bytes& content) {
     to.files[file.lexically_relative(from.directory()).string()] = to_base64url(content);
   });
 }
@@ -53,7 +53,7 @@ status add_removed_accounts(backup_contents& to, const gateway_home& from) {
 
 /// Topics contain these names, so a restored gateway must know them too.
 status add_names(backup_contents& to, const client_core::home& from) {
-  return from.read_aliases().map([&](const std::map<std::string, permalink>& aliases) {
+  return from.read_aliases().transform([&](const std::map<std::string, permalink>& aliases) {
     for (const auto& [name, who] : aliases)
       to.names[name] = who.hex();
     for (const auto& name : from.names())
@@ -110,7 +110,8 @@ result<backup_contents> open_backup(const std::string& source, const operator_ke
       [&](const bytes& document) { return storage::decrypt_document(backup_kind, document, with, source); });
   if (!plain && plain.error().code == ec::malformed)
     return fail(ec::configuration, source + " was not written by signet gateway backup, or was changed since");
-  return plain.map([](const secret_bytes& text) { return read_json_text<backup_contents>(as_text(text.view())); });
+  return plain.transform(
+      [](const secret_bytes& text) { return read_json_text<backup_contents>(as_text(text.view())); });
 }
 
 status check_restorable(const gateway_home& into, const backup_contents& backup) {
@@ -132,7 +133,7 @@ result<gathered_accounts> gather_accounts(const gateway_home& from) {
   const auto held = from.lock_accounts();
   const auto names = held.and_then([&](const auto&) { return from.account_names(); });
   if (!names)
-    return tl::make_unexpected(names.error());
+    return std::unexpected(names.error());
   backup_contents backup;
   for (const auto& name : *names) {
     const auto added =
@@ -141,13 +142,13 @@ result<gathered_accounts> gather_accounts(const gateway_home& from) {
             .and_then([&](const auto& identity) { return add_identity(backup, from, identity.directory); })
             .and_then([&] { return add_file(backup, from, from.account_file(name)); });
     if (!added)
-      return tl::make_unexpected(added.error());
+      return std::unexpected(added.error());
   }
   for (const auto& each : {from.directory() / "clusters.json", from.key_file()})
     if (auto added = add_file(backup, from, each); !added && added.error().code != ec::not_found)
-      return tl::make_unexpected(added.error());
+      return std::unexpected(added.error());
   if (auto added = add_removed_accounts(backup, from).and_then([&] { return add_names(backup, from.owner()); }); !added)
-    return tl::make_unexpected(added.error());
+    return std::unexpected(added.error());
   return gathered_accounts{to_json_text(backup), names->size()};
 }
 
@@ -159,10 +160,10 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
                                            const std::string& source) {
   auto backup = open_backup(source, with);
   if (const auto checked = backup.and_then([&](const auto& each) { return check_restorable(into, each); }); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   const auto removals = into.read_removals();
   if (!removals)
-    return tl::make_unexpected(removals.error());
+    return std::unexpected(removals.error());
   restore_outcome outcome;
   prepare_accounts(into, *removals, *backup, outcome);
   std::vector<new_file> identities, accounts;
@@ -183,7 +184,7 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
   return create_files(into.directory(), identities)
       .and_then([&] { return create_files(into.directory(), accounts); })
       .and_then([&] { return restore_names(into.owner(), backup->names, outcome); })
-      .map([&] { return outcome; });
+      .transform([&] { return outcome; });
 }
 
 } // namespace signet::gateway

@@ -29,7 +29,7 @@ status add_routes(const account_config& of, const std::vector<topic_mapping>& ma
   for (const auto& each : mappings) {
     const auto peer = check_filter(each.filter).and_then([&] { return find_peer(of, each.peer); });
     if (!peer)
-      return tl::make_unexpected(peer.error());
+      return std::unexpected(peer.error());
     if (each.filter.starts_with("to/") || each.filter.starts_with("from/"))
       return fail(ec::configuration, "\"" + each.filter + "\" cannot be mapped, because to/ and from/ are built in");
     into.push_back({each.filter, *peer});
@@ -50,7 +50,7 @@ status add_peers(account_config& to) {
       continue;
     const auto peer = find_peer(to, each);
     if (!peer)
-      return tl::make_unexpected(peer.error());
+      return std::unexpected(peer.error());
     to.allowed.push_back(*peer);
   }
   return {};
@@ -71,7 +71,7 @@ status check_options(const account_config& of) {
     return {};
   if (!webhook_signing_key(settings))
     return fail(ec::configuration, "\"webhook_secret\" must be whsec_ followed by base64");
-  return webhook_grants(settings).map([](const http_grants&) {});
+  return webhook_grants(settings).transform([](const http_grants&) {});
 }
 
 } // namespace
@@ -97,7 +97,7 @@ result<account_config_ptr> check_account(const std::string& name, account_settin
       .and_then([&] { return add_routes(*out, out->settings.send, out->send); })
       .and_then([&] { return add_routes(*out, out->settings.receive, out->receive); })
       .and_then([&] { return check_options(*out); })
-      .map([&] { return account_config_ptr{out}; });
+      .transform([&] { return account_config_ptr{out}; });
 }
 
 result<account_config_ptr> parse_account(const std::string& name, std::string_view text) {

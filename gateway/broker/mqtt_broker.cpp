@@ -69,7 +69,7 @@ void mqtt_broker::connect(const peer_ptr& peer, mqtt::connect hello) {
   if (has_assigned_id)
     hello.client_id = "auto-" + random_id<token_nonce>(context_.shared.random).hex();
   const auto will = will_of(hello);
-  const auto will_checked = will ? publisher_.translate(*will).map([](const auto&) {}) : status{};
+  const auto will_checked = will ? publisher_.translate(*will).transform([](const auto&) {}) : status{};
   if (!will_checked)
     log_warning("will_refused", context_.subject(),
                 log_field("topic", will->packet.topic) + log_field("reason", reason_of(will_checked.error())));

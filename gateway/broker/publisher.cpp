@@ -31,10 +31,10 @@ result<std::optional<submission>> publisher::translate(const local_message& mess
   const auto& packet = message.packet;
   auto route = route_publish(*context_.config, packet.topic);
   if (!route || route->is_ignored)
-    return route.map([](const topic_route&) { return std::optional<submission>{}; });
+    return route.transform([](const topic_route&) { return std::optional<submission>{}; });
   const auto to = context_.shared.names.find_recipient(*context_.config, route->recipient);
   if (!to)
-    return tl::make_unexpected(to.error());
+    return std::unexpected(to.error());
   const auto answered = packet.props.find_user("signet-reply-to");
   const auto reply_to = answered ? link::parse(*answered) : link{};
   if (!reply_to)
@@ -47,7 +47,7 @@ result<std::optional<submission>> publisher::translate(const local_message& mess
                   *reply_to,
                   packet.props.find_number(mqtt::property_id::message_expiry_interval).value_or(0),
                   {}}};
-  return complete_message(out.message).map([&] { return std::optional{std::move(out)}; });
+  return complete_message(out.message).transform([&] { return std::optional{std::move(out)}; });
 }
 
 std::uint64_t publisher::publish(const local_message_ptr& message, const session_ptr& from, callback then,
@@ -67,7 +67,7 @@ std::uint64_t publisher::publish(const local_message_ptr& message, const session
     from->has_packet_keys = true;
   send_queue::callback on_outcome = [this, what = std::move(what), then = std::move(then)](const send_outcome& sent) {
     sent.refusal ? report_refusal(*what.message, *sent.refusal) : finish(what);
-    then(sent.refusal ? tl::make_unexpected(*sent.refusal) : status{});
+    then(sent.refusal ? std::unexpected(*sent.refusal) : status{});
   };
   if (checked && *translated)
     return outbox_.submit(std::move(**translated), key, std::move(on_outcome));

@@ -97,7 +97,7 @@ void waiting_wills::publish(const will& what) {
   if (published_bytes_ > published_bytes_max) {
     const error why{ec::overloaded, "8 MiB of wills are waiting already"};
     publisher_.report_refusal(*what.message, why);
-    return finish(what, tl::make_unexpected(why));
+    return finish(what, std::unexpected(why));
   }
   published_bytes_ += what.message->size_bytes();
   const auto on_outcome = [this, what](const status& outcome) {

@@ -36,7 +36,7 @@ public:
     return out;
   }
   void on_end(const status& how) override {
-    lists.put(how.map([] { return std::vector<received_ptr>{}; }));
+    lists.put(how.transform([] { return std::vector<received_ptr>{}; }));
   }
   bool wants_progress() const override { return is_stream_; }
   /// A slow reader misses some.

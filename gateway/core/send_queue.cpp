@@ -71,7 +71,7 @@ bool send_queue::knows_key(const std::string& name) const {
 std::uint64_t send_queue::submit(submission message, const std::optional<deduplication_key>& key, callback on_outcome) {
   if (const auto known = key ? repeat(*key, on_outcome) : std::nullopt)
     return *known;
-  if (const auto usable = exclusion_ ? tl::make_unexpected(*exclusion_) : context_.shared.disk.check_space(); !usable) {
+  if (const auto usable = exclusion_ ? std::unexpected(*exclusion_) : context_.shared.disk.check_space(); !usable) {
     on_outcome({0, usable.error()});
     return 0;
   }

@@ -56,7 +56,7 @@ status read_actor_request(const exchange& at, actor_request& into) {
   while (into.body.size() <= actor_request_bytes_max) {
     const auto part = at.connection.read_body();
     if (!part)
-      return tl::make_unexpected(part.error());
+      return std::unexpected(part.error());
     if (part->empty())
       break;
     into.body += as_text(*part);
@@ -75,7 +75,7 @@ error lookup_failure(const error& cause) {
 status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type) {
   const auto kind = call.request.actor.substr(0, call.request.actor.find('/'));
   return at.shared.lookups.check_open(*at.user.config, call.bot, kind, call.request.type, is_type)
-      .map_error(lookup_failure);
+      .transform_error(lookup_failure);
 }
 
 status call_actor(const exchange& at, const actor_call& call, const outcome_responder& respond) {
@@ -89,7 +89,7 @@ status call_actor(const exchange& at, const actor_call& call, const outcome_resp
       call.bot,
       {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(call.request), {}, 0, {}}};
   at.post(input::send_submitted{pending, message, call.key});
-  return await_answer(at, pending, call.key, call.wait).map([&](const send_answer& answer) {
+  return await_answer(at, pending, call.key, call.wait).transform([&](const send_answer& answer) {
     if (call.is_kept_open && answer.sent.reply.empty())
       remember_request(at, call, answer.sent, *pending);
     respond_to_call(at, answer, respond);
@@ -106,7 +106,7 @@ status await_actor(const exchange& at, const actor_call& call, const outcome_res
     return fail(ec::unavailable, "the account cannot be used now; try again later");
   if (!*is_known)
     return fail(ec::not_found, "this request has expired");
-  return await_answer(at, pending, call.key, call.wait).map([&](send_answer answer) {
+  return await_answer(at, pending, call.key, call.wait).transform([&](send_answer answer) {
     answer.sent.is_repeat = false;
     respond_to_call(at, answer, respond);
   });

@@ -13,7 +13,7 @@ result<actor_call> find_addressed_actor(const exchange& at, std::string type) {
   const auto& path = at.request.path;
   if (path[3].find('/') != std::string::npos)
     return fail(ec::configuration, "the name of a kind cannot contain a slash");
-  return at.shared.names.find_recipient(*at.user.config, path[2]).map([&](const permalink& bot) {
+  return at.shared.names.find_recipient(*at.user.config, path[2]).transform([&](const permalink& bot) {
     return actor_call{bot, {{path[3] + "/" + encoded_key(path[4]), std::move(type)}}};
   });
 }
@@ -21,7 +21,7 @@ result<actor_call> find_addressed_actor(const exchange& at, std::string type) {
 status add_idempotency_key(const exchange& at, actor_call& to) {
   if (!at.request.headers.contains("idempotency-key"))
     return {};
-  return parse_idempotency_key(at.request.header("idempotency-key")).map([&](const std::string& key) {
+  return parse_idempotency_key(at.request.header("idempotency-key")).transform([&](const std::string& key) {
     const auto& account = *at.user.config;
     to.key = idempotency_key(account, key,
                              keyed_hash(account, "actor request",
@@ -51,7 +51,7 @@ status send_to_actor(const exchange& at, const std::string&) {
     return find_addressed_actor(at, at.request.query.contains("type") ? at.request.parameter("type") : "text");
   });
   if (!call)
-    return tl::make_unexpected(call.error());
+    return std::unexpected(call.error());
   call->request.confirm = at.request.query.contains("wait");
   if (call->request.confirm) // status 200 then always means that the handler has replied
     call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1});
@@ -70,7 +70,7 @@ status fetch_request(const exchange& at, const std::string& id) {
   auto call = wait.and_then([&](auto) { return find_addressed_actor(at, ""); });
   const auto key = call.and_then([&](const actor_call& to) { return find_request(at, to, id); });
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   call->key = *key;
   call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1}); // the inbox must be read
   return await_actor(at, *call, respond_as_request(at, call->bot));
@@ -82,7 +82,7 @@ status cancel_request(const exchange& at, const std::string& action) {
   const auto& id = at.request.path[5];
   auto call = at.request.allow_parameters({}).and_then([&] { return find_addressed_actor(at, ""); });
   if (const auto key = call.and_then([&](const actor_call& to) { return find_request(at, to, id); }); !key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   call->request.cancel = id;
   return call_actor(at, *call, [&](const send_answer&, const actor_outcome&) { return respond_with_outcome(at, {}); });
 }
@@ -90,21 +90,23 @@ status cancel_request(const exchange& at, const std::string& action) {
 status query_actor(const exchange& at, const std::string& name) {
   const auto call = at.request.allow_parameters({"text"}).and_then([&] { return find_addressed_actor(at, name); });
   if (!call)
-    return tl::make_unexpected(call.error());
+    return std::unexpected(call.error());
   const auto text = at.request.parameter("text");
   const auto& actor = call->request.actor;
   result<client_core::query_reply> reply;
   const auto ask = [&](client_core::client& node) {
     reply = client_core::query_bot(node, call->bot, name, text, actor);
-    return is_answer_of_node(reply) ? status{} : tl::make_unexpected(reply.error());
+    return is_answer_of_node(reply) ? status{} : std::unexpected(reply.error());
   };
   return check_actor_request(call->request)
       .and_then([&] { return client_core::validate_query(name, text, actor); })
       .and_then([&] { return check_open_to_clients(at, *call, false); })
       .and_then([&] {
-        return at.shared.lookups.run(*at.user.config, ask).and_then([&] { return reply; }).map_error(lookup_failure);
+        return at.shared.lookups.run(*at.user.config, ask)
+            .and_then([&] { return reply; })
+            .transform_error(lookup_failure);
       })
-      .map([&](const client_core::query_reply& answer) { respond_with_outcome(at, outcome_of_reply(answer)); });
+      .transform([&](const client_core::query_reply& answer) { respond_with_outcome(at, outcome_of_reply(answer)); });
 }
 
 status take_hook(const exchange& at, const std::string& secret) {
@@ -113,7 +115,7 @@ status take_hook(const exchange& at, const std::string& secret) {
   const auto& hook = *find_hook(*at.user.config, secret);
   const auto bot = at.shared.names.find_recipient(*at.user.config, hook.bot);
   if (!bot)
-    return tl::make_unexpected(bot.error());
+    return std::unexpected(bot.error());
   actor_call call{*bot, {{.actor = encoded_key(hook.actor), .type = hook.type, .confirm = true}}, wait};
   for (const auto& name : hook.headers)
     if (at.request.headers.contains(name))

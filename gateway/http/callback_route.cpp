@@ -77,7 +77,7 @@ status take_callback(const exchange& at, const std::string& token) {
         "there is no such callback; check that the link is complete, and that the account may send to this bot");
   if (const auto open = at.shared.lookups.check_callback(*at.user.config, *bot, token); !open) {
     if (open.error().code != ec::not_found)
-      return open.map_error(lookup_failure);
+      return open.transform_error(lookup_failure);
     respond_to_callback(at, 410, "The link is no longer valid", closed_link_text);
     return {};
   }

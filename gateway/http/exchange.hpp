@@ -27,7 +27,9 @@ struct exchange {
   result<std::chrono::seconds> wait_time() const {
     if (request.query.contains("wait") && request.parameter("wait").empty())
       return std::chrono::seconds{30};
-    return request.number("wait", wait_s_max, 0).map([](std::uint32_t count) { return std::chrono::seconds{count}; });
+    return request.number("wait", wait_s_max, 0).transform([](std::uint32_t count) {
+      return std::chrono::seconds{count};
+    });
   }
 };
 

@@ -14,13 +14,13 @@ result<descriptor> fetch_file(const exchange& at, const client_core::attachment_
   const auto spool = reserved.and_then(
       [&](const std::shared_ptr<void>&) { return spooled_transfer::open(at.shared, at.user.config->name); });
   if (!spool)
-    return tl::make_unexpected(spool.error());
+    return std::unexpected(spool.error());
   const auto path =
       run_file_job(at.shared, [&] { return (*spool)->files().download(metadata, (*spool)->directory()); });
   if (!path && path.error().code == ec::not_found)
     return fail(ec::not_found, "the file has expired or was erased");
   if (!path)
-    return tl::make_unexpected(cluster_unavailable(path.error()));
+    return std::unexpected(cluster_unavailable(path.error()));
   descriptor out{::open(path->c_str(), O_RDONLY | O_CLOEXEC)};
   if (!out)
     return io_failure("cannot read the spooled file");
@@ -45,7 +45,7 @@ status download_file(const exchange& at, const std::string& token) {
     return fail(ec::not_found, "this is not the path of a file that this account has received");
   const auto file = fetch_file(at, *metadata);
   if (!file)
-    return tl::make_unexpected(file.error());
+    return std::unexpected(file.error());
   const auto& request = at.request;
   const auto etag = "\"" + metadata->stored().id().hex() + "\"", size = std::to_string(metadata->size_bytes);
   const auto plan = plan_download({request.method,

@@ -132,7 +132,7 @@ result<std::optional<http_request>> http_connection::read_request() {
     const auto parsed =
         parse_some(std::chrono::ceil<std::chrono::milliseconds>(until - std::chrono::steady_clock::now()));
     if (!parsed || !*parsed)
-      return parsed.map([](bool) { return std::optional<http_request>{}; });
+      return parsed.transform([](bool) { return std::optional<http_request>{}; });
     if (parser_->got_some() || as_text(input_).find_first_not_of("\r\n") != std::string_view::npos)
       until = std::min(until, std::chrono::steady_clock::now() + head_time_max);
   }
@@ -149,7 +149,7 @@ result<std::optional<http_request>> http_connection::read_request() {
   if (const auto length = parser_->content_length())
     request.content_length = *length;
   owes_continue_ = parser_->version >= 11 && ascii_lowercase(request.header("expect")) == "100-continue";
-  return parse_target(parser_->target, request).map([&] {
+  return parse_target(parser_->target, request).transform([&] {
     stays_open_ = parser_->version >= 11 && parser_->keep_alive();
     return std::optional{std::move(request)};
   });

@@ -13,7 +13,7 @@ result<std::vector<received_ptr>> collect(const exchange& at, inbox_feed& feed) 
     const auto list =
         feed.lists.take(until, [&] { return at.is_wanted(); }).value_or(fail(ec::io, "the inbox was not read in time"));
     if (!list && out.empty())
-      return tl::make_unexpected(cluster_unavailable(list.error()));
+      return std::unexpected(cluster_unavailable(list.error()));
     if (!list || list->empty())
       return out;
     out.insert(out.end(), list->begin(), list->end());
@@ -23,12 +23,12 @@ result<std::vector<received_ptr>> collect(const exchange& at, inbox_feed& feed) 
 status poll_inbox(const exchange& at, const feed_ptr& feed, std::uint32_t limit) {
   const auto wait = at.wait_time();
   if (!wait)
-    return tl::make_unexpected(wait.error());
+    return std::unexpected(wait.error());
   at.post(input::feed_opened{feed, true});
   const auto until = in(*wait);
   auto messages = collect(at, *feed);
   if (!messages)
-    return tl::make_unexpected(messages.error());
+    return std::unexpected(messages.error());
   if (messages->empty())
     messages = feed->lists.take(until, [&] { return at.is_wanted(); }).value_or(*messages);
   if (!at.user.is_valid())
@@ -94,9 +94,9 @@ status acknowledge_messages(const exchange& at, const std::string& ids) {
   const auto done = std::make_shared<handoff<status>>();
   at.post(input::messages_acknowledged{parsed, done});
   const auto saved = done->take(in(cluster_timeout), [&] { return at.is_wanted(); });
-  return saved.value_or(fail(ec::io, "the inbox was not read in time")).map_error(cluster_unavailable).map([&] {
-    at.connection.respond(204, {}, {});
-  });
+  return saved.value_or(fail(ec::io, "the inbox was not read in time"))
+      .transform_error(cluster_unavailable)
+      .transform([&] { at.connection.respond(204, {}, {}); });
 }
 
 } // namespace signet::gateway

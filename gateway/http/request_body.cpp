@@ -17,7 +17,7 @@ error upload_failure(const error& cause) {
   return is_decided ? error{cause.code, render(cause)} : cluster_unavailable(cause);
 }
 
-tl::unexpected<error> file_too_large(std::uint64_t limit) {
+std::unexpected<error> file_too_large(std::uint64_t limit) {
   return fail(ec::too_large, "the cluster takes files of at most " + std::to_string(limit) +
                                  " bytes; its operator can raise storage.file_bytes_max");
 }
@@ -32,7 +32,7 @@ result<request_body> request_body::read(const exchange& at, bool must_be_file, c
   while (done) {
     const auto part = at.connection.read_body();
     if (!part)
-      return tl::make_unexpected(part.error());
+      return std::unexpected(part.error());
     if (part->empty())
       break;
     hash.add(*part);
@@ -44,7 +44,7 @@ result<request_body> request_body::read(const exchange& at, bool must_be_file, c
       });
   }
   out.hash_ = hash.finish();
-  return done.map([&] { return std::move(out); });
+  return done.transform([&] { return std::move(out); });
 }
 
 status request_body::begin_file(const exchange& at, bool is_repeat) {
@@ -54,11 +54,11 @@ status request_body::begin_file(const exchange& at, bool is_repeat) {
   auto opened =
       at.shared.disk->check_space().and_then([&] { return spooled_transfer::open(at.shared, at.user.config->name); });
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   spool_ = std::move(*opened);
   const auto limit = spool_->find_limit();
   if (!limit)
-    return tl::make_unexpected(upload_failure(limit.error()));
+    return std::unexpected(upload_failure(limit.error()));
   file_bytes_max_ = *limit;
   if (at.request.content_length > file_bytes_max_)
     return file_too_large(file_bytes_max_);
@@ -94,7 +94,7 @@ status request_body::put_into(submission& to, const std::string& file_name, cons
   });
   file_.close();
   if (!uploaded)
-    return tl::make_unexpected(upload_failure(uploaded.error()));
+    return std::unexpected(upload_failure(uploaded.error()));
   uploaded->name = file_name;
   to.message.attach(std::move(*uploaded));
   return {};

@@ -18,12 +18,12 @@ result<post_request> read_post_request(const exchange& at, const std::string& re
   constexpr std::size_t file_name_bytes_max = 255;
   const auto& request = at.request;
   if (auto known = request.allow_parameters({"type", "reply_to", "ttl", "name", "wait"}); !known)
-    return tl::make_unexpected(known.error());
+    return std::unexpected(known.error());
   const auto to = at.shared.names.find_recipient(*at.user.config, recipient);
   const auto ttl_s = to.and_then([&](const permalink&) { return request.number("ttl", UINT32_MAX, 0); });
   const auto wait = ttl_s.and_then([&](std::uint32_t) { return at.wait_time(); });
   if (!wait)
-    return tl::make_unexpected(wait.error());
+    return std::unexpected(wait.error());
   const auto reply_to = request.query.contains("reply_to") ? link::parse(request.parameter("reply_to")) : link{};
   if (!reply_to)
     return fail(ec::configuration, "reply_to must be the id of a message (64 hexadecimal digits)");
@@ -39,10 +39,10 @@ result<post_request> read_post_request(const exchange& at, const std::string& re
                    *wait};
   auto without_body = out.message.message;
   if (auto valid = complete_message(without_body); !valid)
-    return tl::make_unexpected(valid.error());
+    return std::unexpected(valid.error());
   if (!request.headers.contains("idempotency-key"))
     return out;
-  return parse_idempotency_key(request.header("idempotency-key")).map([&](std::string key) {
+  return parse_idempotency_key(request.header("idempotency-key")).transform([&](std::string key) {
     out.key = std::move(key);
     return std::move(out);
   });
@@ -72,7 +72,7 @@ status send_message(const exchange& at, const std::string& recipient) {
     return request_body::read(at, at.request.query.contains("name"), [&] { return has_known_key(at, *request); });
   });
   if (!body)
-    return tl::make_unexpected(body.error());
+    return std::unexpected(body.error());
   if (body->is_file() && at.request.query.contains("type"))
     return fail(ec::configuration,
                 "a file has no type of its own; leave out the parameter type, or send at most 192,000 bytes");
@@ -90,7 +90,7 @@ status send_message(const exchange& at, const std::string& recipient) {
       return completed;
     at.post(input::send_submitted{pending, request->message, key});
   }
-  return await_answer(at, pending, key, request->wait).map([&](const send_answer& answer) {
+  return await_answer(at, pending, key, request->wait).transform([&](const send_answer& answer) {
     respond_with_reply(at, answer, [&] { return respond_accepted(at, request->message.to, answer); });
   });
 }

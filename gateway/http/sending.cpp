@@ -18,7 +18,7 @@ result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& p
                 "with the same Idempotency-Key to learn its outcome" +
                     pending->stall_cause.poll().value_or(""));
   if (sent->refusal)
-    return tl::make_unexpected(*sent->refusal);
+    return std::unexpected(*sent->refusal);
   return std::move(*sent);
 }
 
@@ -39,7 +39,7 @@ bool is_key_known(const exchange& at, const std::string& name) {
 
 result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,
                                  const std::optional<deduplication_key>& key, std::chrono::seconds wait) {
-  return await_outcome(at, pending).map([&](send_outcome sent) {
+  return await_outcome(at, pending).transform([&](send_outcome sent) {
     send_answer out{std::move(sent), wait.count() > 0};
     if (!out.has_waited)
       out.sent.reply.clear();

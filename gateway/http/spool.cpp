@@ -7,7 +7,7 @@ namespace signet::gateway {
 result<std::unique_ptr<spooled_transfer>> spooled_transfer::open(const services& shared, const std::string& account) {
   const auto directory = shared.access.home.spool() / random_id<token_nonce>(system_random()).hex();
   return account_connection::open(shared.access, account).and_then([&](std::unique_ptr<account_connection> connection) {
-    return make_owner_directory(directory).map(
+    return make_owner_directory(directory).transform(
         [&] { return std::make_unique<spooled_transfer>(std::move(connection), directory); });
   });
 }
@@ -23,21 +23,21 @@ spooled_transfer::~spooled_transfer() {
 result<std::uint64_t> spooled_transfer::find_limit() {
   std::uint64_t limit = 0;
   const auto asked = connection_->nodes.run([&](client_core::client& node) {
-    return node.ask_json("file", {{"limit", true}}).map([&](client_core::client::json_answer answer) {
+    return node.ask_json("file", {{"limit", true}}).transform([&](client_core::client::json_answer answer) {
       limit = read_json<std::uint64_t>(answer.fields["limit"]);
     });
   });
-  return asked.map([&] { return std::min<std::uint64_t>(limit, file_bytes_max); });
+  return asked.transform([&] { return std::min<std::uint64_t>(limit, file_bytes_max); });
 }
 
 result<bool> spooled_transfer::is_private_to(const permalink& recipient, const std::string& privacy) {
   bool is_private = false;
   const auto asked = connection_->nodes.run([&](client_core::client& node) {
     return choose_readers(connection_->where, node, connection_->who.who(), recipient, privacy, connection_->warn)
-        .map([&](const std::vector<encryption_key>& readers) { is_private = !readers.empty(); });
+        .transform([&](const std::vector<encryption_key>& readers) { is_private = !readers.empty(); });
   });
   connection_->nodes.close();
-  return asked.map([&] { return is_private; });
+  return asked.transform([&] { return is_private; });
 }
 
 result<std::unique_ptr<client_core::client>> spooled_transfer::connect() {

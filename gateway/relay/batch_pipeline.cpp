@@ -43,9 +43,8 @@ status batch_pipeline::advance(client_core::client& node, std::size_t left_max) 
       continue;
     }
     auto& next = batches_[published_++];
-    done = node.start_publish(client_core::outbox_topic, std::move(next.built.serialised)).map([&](mqtt::packet_id id) {
-      next.id = id;
-    });
+    done = node.start_publish(client_core::outbox_topic, std::move(next.built.serialised))
+               .transform([&](mqtt::packet_id id) { next.id = id; });
   }
   return done;
 }
@@ -56,7 +55,7 @@ status batch_pipeline::collect_oldest(client_core::client& node) {
   const auto answer = await_receipt(node, oldest.id, oldest.built, reason);
   if (!answer && !std::holds_alternative<client_core::batch_not_taken>(answer.error()))
     if (const auto refusal = classify_stop(answer.error()); !refusal)
-      return tl::make_unexpected(refusal.error());
+      return std::unexpected(refusal.error());
   for (std::size_t first = 0; const auto& [lane, count] : oldest.parts) {
     if (!answer)
       lane->leave_pipeline(false);

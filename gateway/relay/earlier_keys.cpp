@@ -19,7 +19,7 @@ status report_lost(store& in, const account_config& account, client_core::client
     recipients.push_back(each.address.recipient);
   auto ends = ask_lane_ends(node, lanes.front().address.signer, recipients);
   if (!ends)
-    return tl::make_unexpected(ends.error());
+    return std::unexpected(ends.error());
   for (const auto& [address, n] : lanes) {
     const auto cluster_has = value((*ends)[address.recipient]);
     if (cluster_has >= value(n))
@@ -48,7 +48,7 @@ result<std::map<permalink, lane_number>> ask_lane_ends(client_core::client& node
   if (!answer && answer.error().code == ec::not_authorized) // the cluster does not know the key
     return out;
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   for (const auto& each : read_json<std::vector<lane_answer>>(answer->fields["lanes"]))
     out[permalink::parse(each.to).value_or(permalink{})] = lane_number{each.n};
   return out;

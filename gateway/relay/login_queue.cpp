@@ -31,7 +31,7 @@ void login_queue::leave(const std::string& url, const status& node_health) {
 client_core::login_result login_queue::run(const std::string& url,
                                            const std::function<client_core::login_result()>& log_in) {
   if (const auto entered = enter(url); !entered)
-    return tl::make_unexpected(entered.error());
+    return std::unexpected(entered.error());
   status node_health;
   const std::shared_ptr<void> at_exit{nullptr, [&](void*) { leave(url, node_health); }};
   // A quick failure may concern only this account, and does not delay the others.

@@ -44,7 +44,7 @@ status lookup_pool::run(const account_config& account, const std::function<statu
                         client_core::deadline fresh_at) {
   auto connection = acquire(account.id, fresh_at);
   if (!connection)
-    return tl::make_unexpected(connection.error());
+    return std::unexpected(connection.error());
   std::unique_ptr<account_connection> reusable;
   const std::shared_ptr<void> at_exit{nullptr, [&](void*) { release(account.id, std::move(reusable)); }};
   if (!*connection || (*connection)->created < fresh_at)
@@ -60,7 +60,7 @@ status lookup_pool::ask_about_actor(const account_config& account, const nlohman
                                     client_core::deadline fresh_at) {
   status answer;
   const auto ask = [&](client_core::client& node) {
-    answer = node.ask_json("actor", request).map([](const auto&) {});
+    answer = node.ask_json("actor", request).transform([](const auto&) {});
     return is_answer_of_node(answer) ? status{} : answer;
   };
   const auto asked = run(account, ask, fresh_at);
@@ -74,7 +74,7 @@ status lookup_pool::check_open(const account_config& account, const permalink& b
   nlohmann::json request{{"bot", bot.hex()}, {"kind", kind}, {"name", name}};
   if (is_type)
     request["is_type"] = true;
-  return ask_about_actor(account, request).map([&] {
+  return ask_about_actor(account, request).transform([&] {
     const std::lock_guard lock{mutex_};
     open_.emplace(account.id, bot, kind, name, is_type);
   });

@@ -16,7 +16,7 @@ client_core::client_options options_for_account(client_core::client_options opti
 } // namespace
 
 status use_gateway_key(node_access& access) {
-  return access.home.load_key().map([&](signing_key key) {
+  return access.home.load_key().transform([&](signing_key key) {
     access.options.advice.limited =
         "the node limits the logins of this address. Ask the cluster's operator to run: signet member add-gateway " +
         key.public_half().hex();
@@ -37,7 +37,7 @@ account_connection::account_connection(const node_access& access, client_core::o
 
 result<std::unique_ptr<account_connection>> account_connection::open(const node_access& access,
                                                                      const std::string& account) {
-  return access.home.identities(account).load(account).map(
+  return access.home.identities(account).load(account).transform(
       [&](client_core::own_identity who) { return std::make_unique<account_connection>(access, std::move(who)); });
 }
 

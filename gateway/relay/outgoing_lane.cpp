@@ -70,7 +70,7 @@ status outgoing_lane::find_readers(client& node, const std::string& privacy) {
   auto found =
       choose_readers(connection_.where, node, between_.who.who(), between_.recipient, privacy, connection_.warn);
   if (!found && is_transient(found.error().code))
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   const bool is_decided = found || found.error().code == ec::not_private;
   if (found)
     cannot_encrypt_.reset();
@@ -203,12 +203,12 @@ status outgoing_lane::resolve(client& node, const delivery_stop& stop) {
   if (!reason) {
     if (!std::holds_alternative<batch_not_taken>(stop))
       uncertain_until_ = in(uncertainty);
-    return tl::make_unexpected(reason.error());
+    return std::unexpected(reason.error());
   }
   const auto* blocked = std::get_if<lane_blocked>(&stop);
   if (reason->starts_with("quota") || (blocked && blocked->code == outcome_code::rate_limited)) {
     const error why{ec::quota, blocked ? last_refusal_.context : "the cluster refuses more messages: " + *reason};
-    return in({}) < uncertain_until_ ? tl::make_unexpected(why) : refuse_waiting(why);
+    return in({}) < uncertain_until_ ? std::unexpected(why) : refuse_waiting(why);
   }
   if (!blocked || (blocked->code == outcome_code::gap && value(blocked->lost_from) == 0))
     return fail(ec::overloaded, *reason);

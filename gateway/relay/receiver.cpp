@@ -56,7 +56,7 @@ read_result message_receiver::acknowledge_and_read(const account_config& account
   if (request.wants_messages) {
     auto messages = request.finds_end ? receive_or_find_end() : inbox_->receive(client_core::in({}));
     if (!messages) {
-      out.read = tl::make_unexpected(messages.error());
+      out.read = std::unexpected(messages.error());
       return out;
     }
     out.is_at_end = request.finds_end && messages->empty();
@@ -94,7 +94,7 @@ status message_receiver::describe(const account_config& account, std::vector<cli
     const auto author = permalink::parse(each.author).value_or(permalink{});
     const auto expires = find_deadline(inbox_->expiry_of(id));
     if (!expires)
-      return tl::make_unexpected(expires.error());
+      return std::unexpected(expires.error());
     into.push_back(std::make_shared<const received>(
         received{id, std::move(each), author, names_.name_of(account, author), *expires}));
   }
@@ -105,7 +105,7 @@ result<client_core::deadline> message_receiver::find_deadline(wall_ms expires) {
   constexpr std::uint64_t left_ms_max = std::uint64_t{UINT32_MAX} * 1'000;
   if (value(expires) == 0)
     return client_core::deadline::max();
-  return connection_->nodes.current()->cluster_time().map([&](wall_ms now) {
+  return connection_->nodes.current()->cluster_time().transform([&](wall_ms now) {
     return client_core::in(
         std::chrono::milliseconds{std::min(value(std::max(expires, now)) - value(now), left_ms_max)});
   });
@@ -117,7 +117,7 @@ status message_receiver::skip_read_under_earlier_keys(std::vector<clients::messa
     return {};
   const auto answer = connection_->nodes.current()->ask_json("readers", nlohmann::json::object());
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   const auto read_up_to = read_json<inbox_extent>(answer->fields).inbox_read;
   may_repeat_ = messages.back().position < read_up_to;
   std::set<message_id> repeated;
@@ -141,7 +141,7 @@ result<std::vector<clients::message>> message_receiver::receive_or_find_end() {
     const auto answer = node->ask_json("readers", nlohmann::json::object());
     if (!answer) {
       connection_->nodes.drop();
-      return tl::make_unexpected(answer.error());
+      return std::unexpected(answer.error());
     }
     const auto extent = read_json<inbox_extent>(answer->fields);
     if (inbox_->has_reached(inbox_position{extent.inbox_end}, inbox_position{extent.acknowledged}))

@@ -54,7 +54,7 @@ void message_sender::close() {
 }
 
 status message_sender::open(const account_config& account) {
-  return connection_ ? status{} : account_connection::open(access_, account.name).map([&](auto opened) {
+  return connection_ ? status{} : account_connection::open(access_, account.name).transform([&](auto opened) {
     connection_ = std::move(opened);
     store_.flush();
     unfinished_ = find_waiting_lanes(store_.read(), account.id);
@@ -78,11 +78,11 @@ result<std::size_t> message_sender::sign_round(const account_config& account, cl
   std::map<permalink, std::vector<submission>> by_recipient;
   for (const auto& each : round_.not_signed)
     if (const auto lane = by_recipient.try_emplace(each.to).second ? find_lane(account, node, each.to) : nullptr; !lane)
-      return tl::make_unexpected(lane.error());
+      return std::unexpected(lane.error());
   // Also without a TTL, because readers use the time to recognise new messages after a restore.
   const auto cluster_time = node.cluster_time();
   if (!cluster_time)
-    return tl::make_unexpected(cluster_time.error());
+    return std::unexpected(cluster_time.error());
   const auto now = client_core::in({});
   for (auto& each : std::exchange(round_.not_signed, {})) {
     each.message.waited_s =
@@ -142,7 +142,7 @@ status message_sender::follow_key_changes(client& node) {
     request["since"] = *keys_known_at_;
   auto answer = node.ask_json("readers", request);
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   const auto changed = answer->fields["changed"];
   const auto has_changed = [&](const permalink& who) {
     return !changed.is_array() || std::count(changed.begin(), changed.end(), to_hex(who.view().first(4))) > 0;
@@ -190,18 +190,18 @@ result<outgoing_lane*> message_sender::find_lane(const account_config& account, 
   if (!key_) {
     auto key = connection_->where.load_key(connection_->who, key_purpose::sign);
     if (!key)
-      return tl::make_unexpected(key.error());
+      return std::unexpected(key.error());
     key_ = std::make_shared<const signing_key>(std::move(*key));
   }
   if (!lanes_.contains(to)) {
     const lane_address address{account.id, key_->public_half(), node.node().cluster, to};
     auto lane = std::make_unique<outgoing_lane>(store_, address, *connection_, key_, round_.outcomes);
     if (auto loaded = lane->load(node); !loaded)
-      return tl::make_unexpected(loaded.error());
+      return std::unexpected(loaded.error());
     lanes_.emplace(to, std::move(lane));
   }
   auto* lane = lanes_.at(to).get();
-  return lane->find_readers(node, account.settings.privacy).map([&] { return lane; });
+  return lane->find_readers(node, account.settings.privacy).transform([&] { return lane; });
 }
 
 } // namespace signet::gateway

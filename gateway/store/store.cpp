@@ -46,7 +46,7 @@ result<std::unique_ptr<storage::environment>> open_store_files(const storage::en
     return fail(ec::locked,
                 "a gateway is already running in " + options.directory.parent_path().string() + "; stop it first");
   if (const auto checked = opened.and_then([&](const auto& each) { return check_format(*each, options); }); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   return opened;
 }
 
@@ -54,7 +54,7 @@ status store::open(const std::filesystem::path& directory, std::uint64_t map_byt
   storage::environment_options options{.directory = directory, .map_bytes = map_bytes};
   if (!SIGNET_BUG("DAMAGED_ROW_STOPS_ALL"))
     options.on_damaged_row = [this](storage::table_ref where, bytes_view key) { note_damage(where, key); };
-  return open_store_files(options).map([&](std::unique_ptr<storage::environment> opened) {
+  return open_store_files(options).transform([&](std::unique_ptr<storage::environment> opened) {
     environment_ = std::move(opened);
     measure_space();
   });
@@ -103,7 +103,7 @@ status store::check_space(std::uint64_t more_bytes) const {
 
 result<std::shared_ptr<void>> store::reserve_space(std::uint64_t count) {
   const std::lock_guard lock{mutex_};
-  return check_space(count).map([&] {
+  return check_space(count).transform([&] {
     promised_bytes_ += count;
     return std::shared_ptr<void>{nullptr, [this, count](void*) {
                                    measure_space();

@@ -50,7 +50,7 @@ result<store_report> check_tables(const storage::environment& files, storage::en
 } // namespace
 
 result<std::unique_ptr<storage::environment>> open_store_to_read(const std::filesystem::path& directory) {
-  return open_store_files(tolerant_options(directory, true)).map_error([&](error problem) {
+  return open_store_files(tolerant_options(directory, true)).transform_error([&](error problem) {
     if (problem.code == ec::not_found)
       problem.context = "no gateway has run in " + directory.parent_path().string() +
                         " yet, so it has no store; start the gateway first, or check --home";
@@ -65,7 +65,7 @@ result<store_report> check_store(const std::filesystem::path& directory) {
 result<store_report> repair_store(const std::filesystem::path& directory) {
   const auto files = open_store_files(tolerant_options(directory, false));
   if (!files)
-    return tl::make_unexpected(files.error());
+    return std::unexpected(files.error());
   const auto scratch = directory / "repair";
   std::error_code absent;
   std::filesystem::remove_all(scratch, absent);

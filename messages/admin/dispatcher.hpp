@@ -15,7 +15,7 @@ public:
     if (const auto head = read<request_body<>>())
       action_ = head->action.value_or("");
     else
-      answer_ = tl::make_unexpected(head.error());
+      answer_ = std::unexpected(head.error());
   }
 
   /// If the request is for this endpoint, calls handler(arguments..., request), which returns the answer or a result of
@@ -30,7 +30,7 @@ public:
     else if (const auto request = read<Request>())
       finish<Answer>(std::invoke(handler, arguments..., *request));
     else
-      answer_ = tl::make_unexpected(request.error());
+      answer_ = std::unexpected(request.error());
     return *this;
   }
 
@@ -60,7 +60,7 @@ private:
     if (answer)
       finish<Answer>(*answer);
     else
-      answer_ = tl::make_unexpected(answer.error());
+      answer_ = std::unexpected(answer.error());
   }
 
   json_detail::document body_;

@@ -58,7 +58,7 @@ result<actor_request> parse_actor_request(bytes_view message) {
   if (!head.is_object() || !fields)
     return fail(ec::configuration, "a request must begin with a line that holds its fields as a JSON object");
   actor_request out{*fields, std::string{as_text(message.subspan(end + 1))}};
-  return check_actor_request(out).map([&] { return std::move(out); });
+  return check_actor_request(out).transform([&] { return std::move(out); });
 }
 
 std::optional<callback_address> parse_callback_token(std::string_view token) {

@@ -123,7 +123,7 @@ result<message_object> read_object(bytes_view body) {
   return read_body_aligned<schema::MessageBody>(
     copy.view(), body_bytes_max, [&](schema::MessageBody::Reader message) -> result<message_object> {
       if (auto header = header_of(message); !header)
-        return tl::make_unexpected(std::move(header).error());
+        return std::unexpected(std::move(header).error());
       const auto object = message.getObject();
       message_object out;
       const auto type = object.getType(), content_type = object.getContentType();
@@ -168,7 +168,7 @@ result<unverified_batch> unverified_batch::open(bytes_view raw) {
       out.messages_.back().link = hash_link(label::message, body);
     });
   if (!good)
-    return tl::make_unexpected(std::move(good).error());
+    return std::unexpected(std::move(good).error());
   return out;
 }
 
@@ -197,7 +197,7 @@ result<stored_batch> stored_batch::open(bytes_view raw) {
   stored_batch out;
   out.raw_ = aligned_bytes{raw};
   if (auto good = out.parse(out.raw_.view()); !good)
-    return tl::make_unexpected(std::move(good).error());
+    return std::unexpected(std::move(good).error());
   return out;
 }
 
@@ -206,7 +206,7 @@ result<stored_batch> stored_batch::view(bytes_view raw) {
     return open(raw);
   stored_batch out;
   if (auto good = out.parse(raw); !good)
-    return tl::make_unexpected(std::move(good).error());
+    return std::unexpected(std::move(good).error());
   return out;
 }
 
@@ -295,7 +295,7 @@ result<built_message> make_message(const message_draft& draft, lane_number n, co
   built_message out;
   out.body = canonical_bytes(body.asReader());
   if (auto header = read_header(out.body); !header)
-    return tl::make_unexpected(std::move(header).error());
+    return std::unexpected(std::move(header).error());
   out.link = hash_link(label::message, out.body);
   return out;
 }
@@ -357,7 +357,7 @@ result<built_batch> make_batch(const signing_key& key, std::span<const message_d
       at = moved.insert(moved.end(), {draft.recipient, lane_tail{}});
     auto message = make_message(draft, at->second);
     if (!message)
-      return tl::make_unexpected(std::move(message).error());
+      return std::unexpected(std::move(message).error());
     messages.push_back(std::move(*message));
   }
   auto out = make_batch(key, messages);

@@ -29,7 +29,7 @@ std::size_t padded_size(std::size_t size) {
   return (size + unit - 1) / unit * unit;
 }
 
-tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const encryption_secret> mine) {
+std::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const encryption_secret> mine) {
   std::string_view problem = "not_for_this_device";
   for (; !slots.empty(); slots = slots.subspan(box_slot_bytes))
     for (const auto& each : mine) {
@@ -40,7 +40,7 @@ tl::expected<digest, std::string_view> unseal(bytes_view slots, std::span<const 
         return out;
       problem = "bad_key";
     }
-  return tl::make_unexpected(problem);
+  return std::unexpected(problem);
 }
 
 } // namespace
@@ -105,9 +105,10 @@ std::optional<box_contents> parse_box_contents(bytes_view padded) {
   return out;
 }
 
-tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                    const public_key& signer, std::span<const encryption_secret> mine) {
-  const auto refuse = [](std::string_view why) { return tl::make_unexpected(why); };
+std::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
+                                                     const public_key& signer,
+                                                     std::span<const encryption_secret> mine) {
+  const auto refuse = [](std::string_view why) { return std::unexpected(why); };
   if (!box.empty() && box[0] != box_for_devices)
     return refuse(box[0] == box_for_group ? "not_for_this_device" : "unknown_format");
   const std::size_t count = box.size() < 2 ? 0 : box[1], head_bytes = 2 + count * box_slot_bytes;

@@ -39,8 +39,8 @@ struct opened_box {
   box_contents contents;
 };
 /// Or the name of what is wrong. A box of a group is not_for_this_device.
-tl::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                    const public_key& signer, std::span<const encryption_secret> mine);
+std::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
+                                                     const public_key& signer, std::span<const encryption_secret> mine);
 /// Parses the padded plaintext of a box.
 std::optional<box_contents> parse_box_contents(bytes_view padded);
 

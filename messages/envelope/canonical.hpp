@@ -45,7 +45,7 @@ auto read_segment(kj::ArrayPtr<const capnp::word> segment, Read&& read)
     capnp::SegmentArrayMessageReader reader{kj::arrayPtr(segments, 1), limits_for(segment.size())};
     return read(reader.getRoot<Root>());
   } catch (const kj::Exception& what) {
-    return tl::make_unexpected(from_kj(what));
+    return std::unexpected(from_kj(what));
   }
 }
 } // namespace detail
@@ -56,7 +56,7 @@ auto read_outer_aligned(bytes_view raw, std::size_t size_bytes_max, Read&& read)
   -> std::invoke_result_t<Read, typename Root::Reader> {
   auto segment = detail::outer_segment(raw, size_bytes_max);
   if (!segment)
-    return tl::make_unexpected(std::move(segment).error());
+    return std::unexpected(std::move(segment).error());
   return detail::read_segment<Root>(*segment, std::forward<Read>(read));
 }
 
@@ -76,7 +76,7 @@ auto read_body_aligned(bytes_view raw, std::size_t size_bytes_max, Read&& read)
   -> std::invoke_result_t<Read, typename Root::Reader> {
   auto segment = detail::body_segment(raw, size_bytes_max);
   if (!segment)
-    return tl::make_unexpected(std::move(segment).error());
+    return std::unexpected(std::move(segment).error());
   return detail::read_segment<Root>(*segment, std::forward<Read>(read));
 }
 template <class Root, class Read>

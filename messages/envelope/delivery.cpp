@@ -208,7 +208,7 @@ result<std::vector<delivery_item>> open_delivery(bytes_view raw) {
         if (item.isBundle() || (item.isReference() && item.getReference().hasToMany())) {
           auto bundle = read_bundle(item.isBundle() ? item.getBundle() : item.getReference().getToMany());
           if (!bundle)
-            return tl::make_unexpected(std::move(bundle).error());
+            return std::unexpected(std::move(bundle).error());
           for (const auto& message : bundle->messages)
             if (!follows(message.position))
               return fail(ec::malformed, "positions must be consecutive");
@@ -216,7 +216,7 @@ result<std::vector<delivery_item>> open_delivery(bytes_view raw) {
         } else if (item.isReference()) {
           auto reference = read_reference(item.getReference());
           if (!reference)
-            return tl::make_unexpected(std::move(reference).error());
+            return std::unexpected(std::move(reference).error());
           if (!follows(reference->position))
             return fail(ec::malformed, "positions must be consecutive");
           out.emplace_back(*reference);
@@ -235,7 +235,7 @@ result<std::vector<delivered_message>> verify_bundle(const unverified_bundle& bu
   for (const auto& message : bundle.messages) {
     auto header = read_header(message.body);
     if (!header)
-      return tl::make_unexpected(std::move(header).error());
+      return std::unexpected(std::move(header).error());
     chosen.push_back(message.leaf);
     links.push_back(hash_link(label::message, message.body));
     out.push_back({message.position, bundle.index, bundle.signer, links.back(), *header, message.body});

@@ -76,7 +76,7 @@ result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_byt
     for (auto at = first; at < end; ++at) {
       const auto chunk = out.chunks_(at);
       if (!chunk)
-        return tl::make_unexpected(chunk.error());
+        return std::unexpected(chunk.error());
       append(out.pages_[at / page_chunks], hash(label::block, *chunk).view());
     }
     return {};
@@ -85,7 +85,7 @@ result<file_tree> file_tree::make(const permalink& owner, std::uint64_t size_byt
   auto front = std::async(middle > 0 ? std::launch::async : std::launch::deferred, hash_chunks, 0, middle);
   const auto back = hash_chunks(middle, out.name_.chunks());
   if (const auto both = front.get().and_then([&] { return back; }); !both)
-    return tl::make_unexpected(both.error());
+    return std::unexpected(both.error());
   for (const auto& page : out.pages_)
     append(out.top_, hash(label::block, page).view());
   out.name_.root = hash(label::block, out.top_);

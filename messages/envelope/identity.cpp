@@ -84,7 +84,7 @@ result<identity_version> identity_version::parse(bytes_view serialised, bool che
       const auto body = view_of(version.getBody());
       auto fields = read_body<schema::IdentityBody>(body, identity_bytes_max, read_identity_body);
       if (!fields)
-        return tl::make_unexpected(std::move(fields).error());
+        return std::unexpected(std::move(fields).error());
       identity_version out;
       out.link_ = hash_link(label::identity, body);
       out.permalink_ = fields->version == 1 ? signet::permalink{out.link_.raw} : fields->who;
@@ -225,15 +225,15 @@ result<std::vector<identity_version>> verify_chain(std::span<const bytes> versio
   for (const auto& raw : versions) {
     auto version = identity_version::open(raw);
     if (!version)
-      return tl::make_unexpected(std::move(version).error());
+      return std::unexpected(std::move(version).error());
     if (out.empty()) {
       if (!version->is_first() || version->permalink() != who)
         return fail(ec::version_conflict, "the chain does not begin with the requested identity");
     } else if (auto good = check_succession(out.back(), *version); !good) {
-      return tl::make_unexpected(std::move(good).error());
+      return std::unexpected(std::move(good).error());
     }
     if (auto good = check_equals(out.empty() ? nullptr : &out.back(), *version); !good)
-      return tl::make_unexpected(std::move(good).error());
+      return std::unexpected(std::move(good).error());
     out.push_back(std::move(*version));
   }
   if (out.empty())
@@ -288,7 +288,7 @@ result<identity_version> make_next_identity(const identity_version& previous, co
   if (!out)
     return out;
   if (auto good = check_succession(previous, *out); !good)
-    return tl::make_unexpected(std::move(good).error());
+    return std::unexpected(std::move(good).error());
   return out;
 }
 

@@ -93,7 +93,7 @@ signature signing_key::sign(label which, std::initializer_list<bytes_view> parts
 result<signing_key> signing_key::load(const std::filesystem::path& file, const data_key* encrypted_by) {
   const auto line = read_secret_file(file, file_size_max);
   if (!line)
-    return line.error().code == ec::malformed ? fail(ec::malformed, file.string() + " is not a seed file") : tl::make_unexpected(line.error());
+    return line.error().code == ec::malformed ? fail(ec::malformed, file.string() + " is not a seed file") : std::unexpected(line.error());
   auto seed = read_seed_line(line->view(), clear_head, seed_size);
   if (const auto box = read_seed_line(line->view(), encrypted_head, box_size)) {
     if (encrypted_by == nullptr)
@@ -126,7 +126,7 @@ result<signing_key> signing_key::load_or_make(const std::filesystem::path& file,
     return made;
   if (saved.error().code == ec::already_exists)
     return load(file, encrypted_by);  // another process was faster
-  return tl::make_unexpected(saved.error());
+  return std::unexpected(saved.error());
 }
 
 root_secret root_secret::generate(random_source& random) { return root_secret{signing_key::generate(random)}; }
@@ -138,7 +138,7 @@ root_secret root_secret::from_bytes(std::span<const std::uint8_t, signing_key::s
 result<root_secret> root_secret::load(const std::filesystem::path& file, const data_key* encrypted_by) {
   auto held = signing_key::load(file, encrypted_by);
   if (!held)
-    return tl::make_unexpected(held.error());
+    return std::unexpected(held.error());
   return root_secret{std::move(*held)};
 }
 

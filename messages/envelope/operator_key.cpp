@@ -50,11 +50,11 @@ status operator_key::check_can_lock() const { return forbidden_.empty() ? status
 
 result<std::string> operator_key::lock(const data_key& what, random_source& random) const {
   if (auto allowed = check_can_lock(); !allowed)
-    return tl::make_unexpected(allowed.error());
+    return std::unexpected(allowed.error());
   if (key_)
     return std::string{by_key} + to_hex(key_->encrypt(as_bytes(lock_head), what.raw(), random));
   const auto locked = lock_secret(*passphrase_, what.raw(), random);
-  return locked ? result<std::string>{std::string{by_passphrase} + to_hex(*locked)} : tl::make_unexpected(locked.error());
+  return locked ? result<std::string>{std::string{by_passphrase} + to_hex(*locked)} : std::unexpected(locked.error());
 }
 
 result<data_key> operator_key::unlock(std::string_view lock) const {
@@ -83,7 +83,7 @@ result<data_key> operator_key::open_lock(std::string_view lock) const {
       if (auto fits = unlock_secret(*other, *box))
         unlocked = std::move(fits);
     if (!unlocked)
-      return tl::make_unexpected(unlocked.error());
+      return std::unexpected(unlocked.error());
     opened = std::move(*unlocked);
   }
   if (opened->view().size() != data_key::size)

@@ -29,7 +29,7 @@ result<bytes> lock_secret(const secret_bytes& passphrase, bytes_view secret, ran
   random.fill(std::span{out}.subspan(salt_at, box_at - salt_at));
   auto key = key_of(passphrase, out.data() + salt_at);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   crypto_secretbox_easy(out.data() + box_at, secret.data(), secret.size(), out.data() + nonce_at, key->view().data());
   return out;
 }
@@ -41,7 +41,7 @@ result<secret_bytes> unlock_secret(const secret_bytes& passphrase, bytes_view lo
     return fail(ec::malformed, "the encrypted data is truncated");
   auto key = key_of(passphrase, locked.data() + salt_at);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   secret_bytes out{locked.size() - box_at - crypto_secretbox_MACBYTES};
   if (crypto_secretbox_open_easy(out.span().data(), locked.data() + box_at, locked.size() - box_at, locked.data() + nonce_at,
                                  key->view().data()) != 0)

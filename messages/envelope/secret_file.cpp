@@ -15,7 +15,7 @@
 namespace signet {
 namespace {
 
-tl::unexpected<error> io_failure(const std::filesystem::path& file, std::string_view what, int code) {
+std::unexpected<error> io_failure(const std::filesystem::path& file, std::string_view what, int code) {
   return fail_with_errno(file.string().append(": ").append(what), code);
 }
 
@@ -70,7 +70,7 @@ result<secret_bytes> read_secret_file(const std::filesystem::path& file, std::si
   secret_bytes content{size_max + 1};
   const auto size = read_into(in.get(), file.string(), content.span());
   if (!size)
-    return tl::make_unexpected(size.error());
+    return std::unexpected(size.error());
   if (*size > size_max)
     return fail(ec::malformed, file.string() + " is too long for a key file; the limit is " + std::to_string(bytes_max) + " bytes");
   return secret_bytes::copy_of(content.view().first(*size));

@@ -356,7 +356,7 @@ struct plan {
   std::size_t total() const { return 1 + varint_size(body_size) + body_size; }
 };
 
-tl::unexpected<error> refuse(packet_type type, ec code, const char* what) {
+std::unexpected<error> refuse(packet_type type, ec code, const char* what) {
   return fail(code, std::string{name(type)} + ": " + what);
 }
 
@@ -388,7 +388,7 @@ template <class Packet>
 status append_packet(bytes& out, const Packet& what, const writing& how, std::size_t packet_size_max) {
   const auto plan = plan_for(what, how, packet_size_max);
   if (!plan)
-    return tl::make_unexpected(plan.error());
+    return std::unexpected(plan.error());
   // The payload of a PUBLISH is appended, not written into memory that was cleared for it.
   const auto payload = payload_of(what);
   const auto start = out.size();
@@ -412,7 +412,7 @@ status encode_to(bytes& out, const packet& any, role sender, protocol_version ve
 
 result<bytes> encode(const packet& any, role sender, protocol_version version, std::size_t packet_size_max) {
   bytes out;
-  return encode_to(out, any, sender, version, packet_size_max).map([&] { return std::move(out); });
+  return encode_to(out, any, sender, version, packet_size_max).transform([&] { return std::move(out); });
 }
 
 result<bytes> encode_publish_head(const publish& head, std::size_t payload_size, role sender, protocol_version version,

@@ -11,7 +11,7 @@
 namespace signet {
 namespace {
 
-tl::unexpected<error> input_exceeds(const std::string& name, std::size_t bytes_max) {
+std::unexpected<error> input_exceeds(const std::string& name, std::size_t bytes_max) {
   return fail(ec::too_large, name + " may have at most " + std::to_string(bytes_max) + " bytes");
 }
 
@@ -42,7 +42,7 @@ result<bytes> read_to_end(int from, const std::string& name, std::size_t bytes_m
   for (std::size_t size = 0;; out.resize(std::min(2 * size + growth_bytes_min, bytes_max + 1))) {
     const auto more = read_into(from, name, std::span{out}.subspan(size));
     if (!more)
-      return tl::make_unexpected(more.error());
+      return std::unexpected(more.error());
     size += *more;
     if (size > bytes_max)
       return input_exceeds(name, bytes_max);

@@ -5,7 +5,7 @@
 
 namespace signet {
 
-tl::unexpected<error> io_failure(const std::string& doing) {
+std::unexpected<error> io_failure(const std::string& doing) {
   const int why = errno;
   return fail(why == ENOSPC || why == EDQUOT ? ec::disk_full : ec::io,
               doing + ": " + std::generic_category().message(why));

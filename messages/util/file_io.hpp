@@ -12,6 +12,6 @@ result<bytes> read_exactly(const descriptor& from, std::uint64_t at, std::size_t
 /// disk_full, io.
 status write_exactly(const descriptor& to, std::uint64_t at, bytes_view content);
 /// What errno says now.
-tl::unexpected<error> io_failure(const std::string& doing);
+std::unexpected<error> io_failure(const std::string& doing);
 
 } // namespace signet

@@ -86,7 +86,7 @@ result<std::int64_t> read_whole_number(std::string_view text) {
 result<double> read_decimal(std::string_view text) {
   const auto read = read_quantity(text);
   if (!read)
-    return tl::make_unexpected(read.error());
+    return std::unexpected(read.error());
   if (!read->count || !read->unit.empty())
     return refuse_value(text, "is not a number from 0 on; type one without a unit, such as 2 or 0.5");
   return *read->count;
@@ -95,7 +95,7 @@ result<double> read_decimal(std::string_view text) {
 result<std::uint64_t> read_amount(std::string_view text) {
   const auto read = read_quantity(text);
   if (!read)
-    return tl::make_unexpected(read.error());
+    return std::unexpected(read.error());
   for (const auto& [unit, factor] : amount_units) {
     const auto amount = read->count.value_or(0) * factor;
     const bool is_whole = factor > 1 || amount == std::floor(amount);
@@ -108,7 +108,7 @@ result<std::uint64_t> read_amount(std::string_view text) {
 result<std::uint32_t> read_span(std::string_view text) {
   const auto read = read_quantity(text);
   if (!read)
-    return tl::make_unexpected(read.error());
+    return std::unexpected(read.error());
   const auto& word = read->unit;
   if (!read->count && (word == "forever" || word == "for ever"))
     return 0;

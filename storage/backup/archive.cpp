@@ -148,7 +148,7 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
       {.directory = options.data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   auto manifest = store.and_then([&](const auto& opened) { return begin_manifest(opened->read(), options); });
   if (!manifest)
-    return tl::make_unexpected(manifest.error());
+    return std::unexpected(manifest.error());
   (*store)->hold_snapshot();
   auto size = value(after);
   auto part = earlier_leaves((*store)->read(), size, root);
@@ -157,7 +157,7 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
     return archive_summary{};
   const auto opened = open_sink(options);
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   const auto& out = *opened;
   archive_reading plain;
   archive_check check{manifest->cluster, plain};
@@ -171,16 +171,16 @@ result<archive_summary> write_archive(const backup_options& options, log_index a
     }
     check.take(part);
     if (auto added = out->add(backup_part_kind::tree, part); !added)
-      return tl::make_unexpected(added.error());
+      return std::unexpected(added.error());
     if (options.progress)
       options.progress(size, head.size);
   }
   manifest->index = manifest->applied = log_index{head.size};
   manifest->head = head.root;
   manifest->base_snapshot = {};
-  return out->finish(*manifest).map([&] { return check.found; });
+  return out->finish(*manifest).transform([&] { return check.found; });
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 result<archive_summary> read_archive(const cluster_id& cluster, std::size_t parts,
@@ -189,7 +189,7 @@ result<archive_summary> read_archive(const cluster_id& cluster, std::size_t part
   for (std::size_t number = 0; number < parts; ++number) {
     const auto content = part(number);
     if (!content)
-      return tl::make_unexpected(content.error());
+      return std::unexpected(content.error());
     if (!check.take(*content))
       return check.found;
   }
@@ -197,7 +197,7 @@ result<archive_summary> read_archive(const cluster_id& cluster, std::size_t part
     return fail(ec::corrupt, "it ends without a tree head");
   return check.found;
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 } // namespace signet::storage

@@ -74,10 +74,10 @@ public:
 
   result<backup_manifest> write() {
     if (auto begun = reach_the_end(); !begun)
-      return tl::make_unexpected(begun.error());
+      return std::unexpected(begun.error());
     const auto opened = open_sink(options_);
     if (!opened)
-      return tl::make_unexpected(opened.error());
+      return std::unexpected(opened.error());
     const auto& out = *opened;
     return write_snapshot(*out)
         .and_then([&] { return write_log(*out); })
@@ -86,7 +86,7 @@ public:
           return options_.keys != nullptr ? out->add(backup_part_kind::keys, options_.keys->view()) : status{};
         })
         .and_then([&] { return out->finish(manifest_); })
-        .map([&] { return manifest_; });
+        .transform([&] { return manifest_; });
   }
 
 private:
@@ -102,7 +102,7 @@ private:
     const auto txn = read();
     auto now = begin_manifest(txn, options_);
     if (!now)
-      return tl::make_unexpected(now.error());
+      return std::unexpected(now.error());
     if (value(manifest_.index) != 0 && now->base_snapshot != manifest_.base_snapshot)
       throw snapshot_advanced{};
     manifest_ = std::move(*now);
@@ -163,13 +163,13 @@ private:
     std::vector<file_row> missing;
     for (const auto& row : files_) {
       const auto added = out.add_file(row.name.id(), [&] {
-        return pack_files({&row, 1}, files, add_part).map([&](const std::vector<file_row>& unread) {
+        return pack_files({&row, 1}, files, add_part).transform([&](const std::vector<file_row>& unread) {
           missing.insert(missing.end(), unread.begin(), unread.end());
           return unread.empty();
         });
       });
       if (!added)
-        return tl::make_unexpected(added.error());
+        return std::unexpected(added.error());
       rested_ = std::chrono::steady_clock::now();
     }
     return missing;
@@ -186,7 +186,7 @@ private:
       std::erase_if(files_, [&](const file_row& row) { return !packed.insert(row.name.id()).second; });
       const auto missing = pack(out, files);
       if (!missing)
-        return tl::make_unexpected(missing.error());
+        return std::unexpected(missing.error());
       manifest_.files_missing = missing->size();
       const bool is_last = missing->empty() || round == rounds_max || !is_node_running(options_.data);
       const bool may_come = options_.on_missing_files && options_.on_missing_files(*missing, files.bucket_problem());
@@ -247,7 +247,7 @@ result<backup_manifest> write_backup(const environment& store, const backup_opti
   constexpr std::chrono::seconds catch_up_timeout{15};
   const auto acknowledged = find_acknowledged(store, options);
   if (!acknowledged)
-    return tl::make_unexpected(acknowledged.error());
+    return std::unexpected(acknowledged.error());
   await_applied(store, options.data, *acknowledged, catch_up_timeout); // the run fails if the node is still behind
   for (;;) {
     try {
@@ -265,7 +265,7 @@ result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options) {
     return options.open_sink();
   auto file = backup_writer::create(options.file, options.locked_with);
   if (!file)
-    return tl::make_unexpected(file.error());
+    return std::unexpected(file.error());
   return std::make_unique<backup_writer>(std::move(*file));
 }
 
@@ -311,14 +311,14 @@ result<backup_manifest> take_backup(const backup_options& options) {
   if (options.keys != nullptr && options.locked_with == nullptr)
     return fail(ec::configuration, "keys can only be included in an encrypted backup");
   if (auto whole = check_length_at_rest(options.data); !whole)
-    return tl::make_unexpected(whole.error());
+    return std::unexpected(whole.error());
   auto store = environment::open({.directory = options.data,
                                   .read_only = true,
                                   .encrypted_by = options.encrypted_by,
                                   .ignores_tail = options.ignores_tail},
                                  all_tables());
   if (!store)
-    return tl::make_unexpected(store.error());
+    return std::unexpected(store.error());
   (*store)->hold_snapshot();
   try {
     return write_backup(**store, options);

@@ -94,7 +94,7 @@ backup_manifest manifest_of(const ordered_json& from) {
 
 // ---- the file --------------------------------------------------------------------------------------------------------
 
-tl::unexpected<error> refused(const fs::path& file, const char* doing, int code) {
+std::unexpected<error> refused(const fs::path& file, const char* doing, int code) {
   const bool full = code == ENOSPC || code == EDQUOT || code == EFBIG;
   return fail(full ? ec::disk_full : ec::io, std::string("cannot ") + doing + " " + file.string() + ": " + std::strerror(code) +
                                                (full ? "; free some space there, or choose another location" : ""));
@@ -198,7 +198,7 @@ result<backup_writer> backup_writer::create(const fs::path& file, const operator
     out.key_ = data_key::generate(system_random());
     auto lock = locked_with->lock(*out.key_, system_random());
     if (!lock)
-      return tl::make_unexpected(lock.error());
+      return std::unexpected(lock.error());
     out.lock_ = std::move(*lock);
   }
   auto partial = file;
@@ -226,7 +226,7 @@ result<backup_writer> backup_writer::create(const fs::path& file, const operator
   if (::ftruncate(out.out_.get(), 0) != 0)
     return refused(out.partial_, "write", errno);
   if (auto begun = out.write(as_bytes(out.key_ ? magic_of_locked : magic)); !begun)
-    return tl::make_unexpected(begun.error());
+    return std::unexpected(begun.error());
   return out;
 }
 
@@ -286,14 +286,14 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
   out.file_ = file;
   out.in_ = descriptor{::open(file.c_str(), O_RDONLY | O_CLOEXEC)};
   if (!out.in_)
-    return errno == ENOENT ? tl::unexpected<error>(fail(ec::not_found, file.string())) : refused(file, "read", errno);
+    return errno == ENOENT ? std::unexpected<error>(fail(ec::not_found, file.string())) : refused(file, "read", errno);
   struct stat about {};
   if (::fstat(out.in_.get(), &about) != 0)
     return refused(file, "read", errno);
   const auto size = static_cast<std::uint64_t>(about.st_size);
   const auto head = S_ISREG(about.st_mode) && size >= magic.size() ? read_at(out.in_, file, 0, magic.size()) : result<bytes>{bytes{}};
   if (!head)
-    return tl::make_unexpected(head.error());
+    return std::unexpected(head.error());
   if (as_text(*head) != magic && as_text(*head) != magic_of_locked)
     return fail(ec::malformed, file.string() + " is not a Signet backup, or was written by a newer version");
   const auto incomplete = [&] { return fail(ec::malformed, file.string() + " has no manifest at its end: it is truncated or modified"); };
@@ -301,14 +301,14 @@ result<backup_reader> backup_reader::open(const fs::path& file) {
     return incomplete();
   const auto footer = read_at(out.in_, file, size - footer_bytes, footer_bytes);
   if (!footer)
-    return tl::make_unexpected(footer.error());
+    return std::unexpected(footer.error());
   const auto manifest_bytes = read_u32(footer->data());
   if (manifest_bytes > manifest_bytes_max || manifest_bytes > size - magic.size() - footer_bytes)
     return incomplete();
   const auto parts_end = size - footer_bytes - manifest_bytes;
   const auto text = read_at(out.in_, file, parts_end, manifest_bytes);
   if (!text)
-    return tl::make_unexpected(text.error());
+    return std::unexpected(text.error());
   if (hash(label::backup, *text) != *digest::from(bytes_view{*footer}.subspan(4)))
     return incomplete();
   auto manifest = read_backup_manifest(as_text(*text));

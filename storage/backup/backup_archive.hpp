@@ -87,7 +87,7 @@ public:
   /// If so, no part holds more than one file, and such parts are added only within add_file().
   virtual bool stores_files_separately() const { return false; }
   /// Calls `add_parts` unless the sink has this file already. That returns whether the whole file could be read.
-  virtual status add_file(const digest&, const std::function<result<bool>()>& add_parts) { return add_parts().map([](bool) {}); }
+  virtual status add_file(const digest&, const std::function<result<bool>()>& add_parts) { return add_parts().transform([](bool) {}); }
   /// `manifest` gets its parts here.
   virtual status finish(backup_manifest& manifest) = 0;
 };

@@ -31,7 +31,7 @@ result<std::vector<listed_backup>> list_backups(const std::string& location) {
   if (s3::is_location(location)) {
     const auto source = bucket_source::open(location, s3::process_variables());
     return source.and_then([](const bucket_source& in) { return in.entries(bucket_series::backups); })
-        .map([&](const std::vector<bucket_entry>& entries) {
+        .transform([&](const std::vector<bucket_entry>& entries) {
           for (const auto& each : entries)
             out.push_back(describe_entry(*source, each));
           return out;
@@ -39,7 +39,7 @@ result<std::vector<listed_backup>> list_backups(const std::string& location) {
   }
   const auto directory = backup_target::open(location);
   return directory.and_then([](const backup_target& in) { return in.list("", ".backup"); })
-      .map([&](const std::vector<std::string>& names) {
+      .transform([&](const std::vector<std::string>& names) {
         for (const auto& name : names)
           if (auto backup = describe_backup_file(directory->url_of(name));
               backup.cluster || is_timestamped_backup(name))
@@ -60,7 +60,7 @@ result<listed_backup> choose_backup(const std::string& location) {
     return describe_backup_file(location);
   if (s3::is_location(location))
     return bucket_source::open(location, s3::process_variables()).and_then([](const bucket_source& source) {
-      return source.choose_backup().map([&](const bucket_entry& entry) { return describe_entry(source, entry); });
+      return source.choose_backup().transform([&](const bucket_entry& entry) { return describe_entry(source, entry); });
     });
   return list_backups(location).and_then([&](const std::vector<listed_backup>& all) -> result<listed_backup> {
     const auto newest = std::find_if(all.rbegin(), all.rend(), std::mem_fn(&listed_backup::is_complete));
@@ -87,7 +87,7 @@ result<backup_reader> open_backup(const listed_backup& backup, const operator_ke
   auto out = backup_reader::open(backup.url);
   if (out && out->locked() && with != nullptr)
     if (const auto unlocked = out->unlock(*with); !unlocked)
-      return tl::make_unexpected(unlocked.error());
+      return std::unexpected(unlocked.error());
   return out;
 }
 
@@ -95,11 +95,11 @@ result<std::optional<listed_backup>> find_backup(const std::string& location, co
                                                  const backup_scope& wanted, const operator_key* with, wall_ms since) {
   const auto all = list_backups(location);
   if (!all)
-    return tl::make_unexpected(all.error());
+    return std::unexpected(all.error());
   for (auto each = all->rbegin(); each != all->rend() && each->time >= since; ++each) {
     const auto backup = each->is_complete ? open_backup(*each, with) : fail(ec::not_found);
     if (!backup && backup.error().code == ec::io && s3::is_location(location))
-      return tl::make_unexpected(backup.error());
+      return std::unexpected(backup.error());
     if (backup && (with != nullptr || !backup->locked()) && backup->manifest().cluster == cluster &&
         backup->manifest().scope().covers(wanted))
       return *each;
@@ -110,7 +110,7 @@ result<std::optional<listed_backup>> find_backup(const std::string& location, co
 status read_back(const backup_reader& backup) {
   for (std::size_t part = 0; part < backup.manifest().parts.size(); ++part)
     if (const auto read = backup.read(part); !read)
-      return tl::make_unexpected(read.error());
+      return std::unexpected(read.error());
   return {};
 }
 

@@ -13,9 +13,11 @@ owner_lineage find_lineage_of_owner(const std::string& location, const cluster_i
   const auto found = backup_target::open(location).and_then([&](const backup_target& target) {
     if (target.bucket() == nullptr)
       return read_directory_owner(target, claimed_cluster(cluster));
-    return s3::read_owner(*target.bucket()).map([](const auto& owner) { return owner.value_or(s3::owner_record{}); });
+    return s3::read_owner(*target.bucket()).transform([](const auto& owner) {
+      return owner.value_or(s3::owner_record{});
+    });
   });
-  return found.map([](const s3::owner_record& record) {
+  return found.transform([](const s3::owner_record& record) {
     return record.epoch != 0 ? std::optional{record.owner.lineage} : std::nullopt;
   });
 }
@@ -52,7 +54,7 @@ status check_newest_continues_history(const std::string& location, const backup_
     for (auto each = all.rbegin(); each != all.rend(); ++each) {
       const auto older = each->is_complete ? open_backup(*each, is_bucket ? with : nullptr) : fail(ec::not_found);
       if (!older && older.error().code == ec::io && is_bucket)
-        return tl::make_unexpected(older.error());
+        return std::unexpected(older.error());
       if (!older || (is_bucket && owner && older->manifest().lineage != *owner))
         continue;
       if (const auto reason = find_reason_to_prefer(older->manifest(), newest, owner))

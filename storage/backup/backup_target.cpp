@@ -23,7 +23,7 @@ result<backup_target> backup_target::open(const std::string& location, s3::clien
     out.directory_ = location;
     return out;
   }
-  return s3::client::open(location, s3::process_variables(), std::move(options)).map([&](s3::client opened) {
+  return s3::client::open(location, s3::process_variables(), std::move(options)).transform([&](s3::client opened) {
     out.bucket_ = std::make_shared<s3::client>(std::move(opened));
     return out;
   });
@@ -38,7 +38,7 @@ result<std::vector<std::string>> backup_target::list(const std::string& prefix, 
   if (bucket_) {
     const auto listed = bucket_->list(prefix);
     if (!listed)
-      return tl::make_unexpected(listed.error());
+      return std::unexpected(listed.error());
     std::ranges::transform(*listed, std::back_inserter(out), &s3::listed_object::name);
   } else {
     const auto inner = std::filesystem::path{prefix}.parent_path();

@@ -66,7 +66,7 @@ result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_
   };
   return ask_store(data, encrypted_by, [&](const read_txn& txn) { return claim_of(txn, data); })
       .and_then([](result<s3::claim> found) { return found; })
-      .map([&](const s3::claim& self) {
+      .transform([&](const s3::claim& self) {
         return s3::claimant{self, has_record};
       });
 }
@@ -77,7 +77,7 @@ result<s3::claimant> claimant_of(const environment& store, const std::filesystem
       std::this_thread::sleep_for(std::chrono::milliseconds{20});
     return holds_anchor(store.read(), anchor);
   };
-  return claim_of(store.read(), data).map([&](const s3::claim& self) { return s3::claimant{self, has_record}; });
+  return claim_of(store.read(), data).transform([&](const s3::claim& self) { return s3::claimant{self, has_record}; });
 }
 
 result<logged_claim> read_logged_claim(const std::filesystem::path& data,

@@ -19,7 +19,7 @@ status check_alone(bucket_run& run) {
   auto& bucket = run.bucket();
   const auto markers = bucket.list(std::string{marker_directory});
   if (!markers)
-    return tl::make_unexpected(markers.error());
+    return std::unexpected(markers.error());
   for (const auto& each : *markers) {
     const auto other = each.name.substr(marker_directory.size());
     if (other == run.name() || !is_run_name(other))
@@ -36,7 +36,7 @@ status check_alone(bucket_run& run) {
 
 /// Includes hidden versions, which could be undeleted and therefore keep their objects until they expire.
 result<object_list> list_manifests(s3::client& bucket, bucket_series series) {
-  return bucket.list_versions(directory_of(series)).map([](object_list found) {
+  return bucket.list_versions(directory_of(series)).transform([](object_list found) {
     std::erase_if(found, [](const s3::listed_object& each) { return !parse_entry(each.name); });
     return found;
   });
@@ -60,13 +60,13 @@ status remove_versions(bucket_run& run, object_list doomed, const std::function<
 result<std::set<std::string>> find_irreplaceable(bucket_run& run) {
   const auto entries = list_entries(run.bucket(), bucket_series::backups);
   if (!entries)
-    return tl::make_unexpected(entries.error());
+    return std::unexpected(entries.error());
   std::set<std::string> out;
   replacement_check newer;
   for (auto each = entries->rbegin(); each != entries->rend() && !newer.add(whole_scope, false); ++each) {
     const auto manifest = stored_manifest::fetch(run.bucket(), each->name);
     if (!manifest && manifest.error().code != ec::corrupt)
-      return tl::make_unexpected(manifest.error());
+      return std::unexpected(manifest.error());
     // An unknown scope may be whole, but covers nothing.
     if (manifest && !newer.add(manifest->scope(run.key(), whole_scope), false)) {
       out.insert(each->name);
@@ -79,14 +79,14 @@ result<std::set<std::string>> find_irreplaceable(bucket_run& run) {
 status expire_manifests(bucket_run& run, wall_ms time, expired_backups& out) {
   auto expired = list_manifests(run.bucket(), bucket_series::backups);
   if (!expired)
-    return tl::make_unexpected(expired.error());
+    return std::unexpected(expired.error());
   std::erase_if(*expired, [&](const s3::listed_object& each) {
     const auto name = parse_entry(each.name)->run;
     return name == run.name() || start_of(name) >= time;
   });
   const auto needed = expired->empty() ? std::set<std::string>{} : find_irreplaceable(run);
   if (!needed)
-    return tl::make_unexpected(needed.error());
+    return std::unexpected(needed.error());
   for (const auto& name : *needed)
     if (std::erase_if(*expired, [&](const s3::listed_object& each) { return each.name == name; }) > 0)
       out.kept.push_back(name);
@@ -101,7 +101,7 @@ status keep_unreferenced(bucket_run& run, object_list& objects) {
   auto backups = list_manifests(run.bucket(), bucket_series::backups);
   const auto archives = backups.and_then([&](auto&) { return list_manifests(run.bucket(), bucket_series::archives); });
   if (!archives)
-    return tl::make_unexpected(archives.error());
+    return std::unexpected(archives.error());
   std::set<std::string> published;
   for (const auto* series : {&std::as_const(*backups), &*archives})
     for (const auto& each : *series)
@@ -118,7 +118,7 @@ status keep_unreferenced(bucket_run& run, object_list& objects) {
       continue;
     const auto manifest = stored_manifest::fetch(run.bucket(), each->name, each->version);
     if (!manifest)
-      return tl::make_unexpected(manifest.error());
+      return std::unexpected(manifest.error());
     const std::set<std::string_view> named{manifest->header().objects.begin(), manifest->header().objects.end()};
     std::erase_if(objects, [&](const s3::listed_object& object) { return named.contains(object.name); });
   }
@@ -138,7 +138,7 @@ status clean_bucket(bucket_run& run, wall_ms time, expired_backups& out) {
   auto& bucket = run.bucket();
   auto objects = bucket.list_versions(std::string{data_directory});
   if (!objects)
-    return tl::make_unexpected(objects.error());
+    return std::unexpected(objects.error());
   const auto uploads = bucket.list_uploads(std::string{data_directory});
   return check_alone(run)
       .and_then([&] { return expire_manifests(run, time, out); })

@@ -100,7 +100,7 @@ std::optional<bucket_entry> parse_entry(std::string_view name) {
 }
 
 result<std::vector<bucket_entry>> list_entries(s3::client& bucket, bucket_series series) {
-  return bucket.list(directory_of(series)).map([](const std::vector<s3::listed_object>& found) {
+  return bucket.list(directory_of(series)).transform([](const std::vector<s3::listed_object>& found) {
     std::vector<bucket_entry> out;
     for (const auto& each : found)
       if (auto entry = parse_entry(each.name))
@@ -176,7 +176,9 @@ result<stored_manifest> stored_manifest::decode(bytes_view whole, const std::str
 backup_scope stored_manifest::scope(const operator_key& with, const backup_scope& otherwise) const {
   if (header_.scope)
     return *header_.scope;
-  return decrypt(with).map([](const bucket_contents& found) { return found.manifest.scope(); }).value_or(otherwise);
+  return decrypt(with)
+      .transform([](const bucket_contents& found) { return found.manifest.scope(); })
+      .value_or(otherwise);
 }
 
 result<bucket_contents> stored_manifest::decrypt(const operator_key& with) const {

@@ -67,7 +67,7 @@ result<bucket_source> bucket_source::open(std::string_view url, const s3::variab
   auto named = directory > url.find("//") + 1 ? parse_entry(url.substr(directory + 1)) : std::nullopt;
   auto bucket = s3::client::open(named ? url.substr(0, directory + 1) : url, from);
   if (!bucket)
-    return tl::make_unexpected(bucket.error());
+    return std::unexpected(bucket.error());
   return bucket_source{std::make_shared<s3::client>(std::move(*bucket)), std::move(named)};
 }
 
@@ -96,7 +96,7 @@ result<backup_reader> bucket_source::read(const bucket_entry& entry, const opera
     return found.decrypt(with);
   });
   if (!contents)
-    return tl::make_unexpected(contents.error());
+    return std::unexpected(contents.error());
   auto parts = std::make_shared<part_downloads>(bucket->another(bucket->options()), std::move(contents->objects));
   return backup_reader::of_remote(std::move(contents->manifest),
                                   [parts](std::size_t part) { return parts->read(part); });

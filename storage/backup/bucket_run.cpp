@@ -60,7 +60,7 @@ public:
       const auto uploaded = upload_file(id, add_parts);
       file_.reset();
       if (!uploaded || !*uploaded)
-        return uploaded.map([](bool) {});
+        return uploaded.transform([](bool) {});
     }
     files_.insert(id);
     return {};
@@ -78,7 +78,7 @@ public:
     contents.manifest.parts.clear();
     for (const auto& each : contents.objects)
       contents.manifest.parts.insert(contents.manifest.parts.end(), each.parts.begin(), each.parts.end());
-    return run_.publish(contents).map([&] { manifest = std::move(contents.manifest); });
+    return run_.publish(contents).transform([&] { manifest = std::move(contents.manifest); });
   }
 
 private:
@@ -101,13 +101,13 @@ private:
   }
 
   static result<bucket_object> finish_file(std::unique_ptr<encrypted_upload> file) {
-    return file->finish().map([&] { return std::move(file->object); });
+    return file->finish().transform([&] { return std::move(file->object); });
   }
 
   status wait_for(upload_slot& slot) {
     if (!slot.finished.valid())
       return {};
-    return slot.finished.get().map([&](const bucket_object& stored) {
+    return slot.finished.get().transform([&](const bucket_object& stored) {
       run_.uploaded_bytes_ += stored.size_bytes();
       run_.stored_files_.emplace(stored.file, stored);
     });
@@ -161,7 +161,7 @@ status bucket_run::read_previous(const std::vector<bucket_entry>& entries, const
   for (auto entry = entries.rbegin(); entry != entries.rend() && entry - entries.rbegin() < searched_max; ++entry) {
     const auto found = stored_manifest::fetch(bucket_, entry->name);
     if (!found && (is_archive || (found.error().code != ec::corrupt && found.error().code != ec::not_found)))
-      return tl::make_unexpected(found.error());
+      return std::unexpected(found.error());
     if (found && found->header().epoch == owner_.epoch)
       if (auto continues = s3::check_anchor(bucket_, found->header().anchor, who); !continues)
         return continues;
@@ -169,7 +169,7 @@ status bucket_run::read_previous(const std::vector<bucket_entry>& entries, const
       continue;
     auto contents = found->decrypt(operator_key_);
     if (is_archive)
-      return contents.map([&](const bucket_contents& archive) { previous_archive_ = archive.manifest; });
+      return contents.transform([&](const bucket_contents& archive) { previous_archive_ = archive.manifest; });
     if (contents)
       return offer_for_reuse(std::move(contents->objects));
     reuse_failure_ = contents.error();
@@ -179,7 +179,7 @@ status bucket_run::read_previous(const std::vector<bucket_entry>& entries, const
 }
 
 status bucket_run::offer_for_reuse(std::vector<bucket_object> objects) {
-  return bucket_.list(std::string{data_directory}).map([&](const std::vector<s3::listed_object>& present) {
+  return bucket_.list(std::string{data_directory}).transform([&](const std::vector<s3::listed_object>& present) {
     for (auto& each : objects) {
       const auto found = std::ranges::lower_bound(present, each.name, {}, &s3::listed_object::name);
       if (!each.file.is_zero() && found != present.end() && found->name == each.name &&
@@ -205,7 +205,7 @@ status bucket_run::check_not_fenced() {
     if (!marker && marker.error().code == ec::not_found)
       return status{fail(ec::io, "the marker " + bucket_.where().url_of(marker_of(name_)) +
                                      " was deleted while this command ran; run it again")};
-    return marker.map([](const bytes&) {});
+    return marker.transform([](const bytes&) {});
   });
 }
 
@@ -247,11 +247,11 @@ result<s3::owner_record> take_over_backups(s3::client& bucket, const s3::claiman
   const auto owner = s3::take_over(bucket, who, known_epoch);
   const auto markers = owner.and_then([&](const auto&) { return bucket.list(std::string{marker_directory}); });
   if (!markers)
-    return tl::make_unexpected(markers.error());
+    return std::unexpected(markers.error());
   for (const auto& each : *markers)
     if (is_run_name(each.name.substr(marker_directory.size())))
       if (auto removed = purge_or_hide(bucket, each.name); !removed)
-        return tl::make_unexpected(removed.error());
+        return std::unexpected(removed.error());
   return owner;
 }
 

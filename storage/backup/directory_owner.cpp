@@ -44,7 +44,7 @@ result<s3::owner_record> read_directory_owner(const backup_target& directory, co
   const auto prefix = owner_prefix(cluster);
   const auto names = directory.list(prefix, owner_suffix);
   if (!names)
-    return tl::make_unexpected(names.error());
+    return std::unexpected(names.error());
   std::uint64_t newest = 0;
   for (const auto& name : *names)
     if (const std::uint64_t epoch = std::strtoull(&name[prefix.size()], nullptr, 10);
@@ -55,7 +55,7 @@ result<s3::owner_record> read_directory_owner(const backup_target& directory, co
   const auto name = owner_file(cluster, newest);
   return directory.get(name)
       .and_then([&](const bytes& text) { return s3::decode_claim(as_text(text), directory.url_of(name)); })
-      .map([&](const s3::claim& owner) {
+      .transform([&](const s3::claim& owner) {
         return s3::owner_record{newest, owner};
       });
 }
@@ -71,24 +71,24 @@ status check_directory_owner(const backup_options& how) {
     return {}; // No backup can be taken of this store, and the attempt explains why.
   const auto found = read_directory_owner(*directory, claimed_cluster((*identity)->cluster));
   if (!found || found->epoch == 0)
-    return found.map([](const auto&) {});
+    return found.transform([](const auto&) {});
   return claimant_of(how.data, how.encrypted_by).and_then([&](const s3::claimant& who) {
     return check_same_history(*directory, found->owner, who);
   });
 }
 
 status acquire_directory(const backup_target& directory, const s3::claimant& who) {
-  return take_over_directory(directory, who, false).map([](bool) {});
+  return take_over_directory(directory, who, false).transform([](bool) {});
 }
 
 result<bool> take_over_directory(const backup_target& directory, const s3::claimant& who, bool is_confirmed) {
   const auto found = read_directory_owner(directory, who.self.cluster);
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   if (found->epoch != 0)
     if (const auto same = check_same_history(directory, found->owner, who); same || !is_confirmed)
-      return same.map([] { return false; });
-  return add_directory_owner(directory, found->epoch + 1, who).map([] { return true; });
+      return same.transform([] { return false; });
+  return add_directory_owner(directory, found->epoch + 1, who).transform([] { return true; });
 }
 
 } // namespace signet::storage

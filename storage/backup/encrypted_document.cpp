@@ -7,7 +7,7 @@ namespace signet::storage {
 result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with) {
   const auto heading = std::string{kind} + "-v1\n";
   const auto key = data_key::generate(system_random());
-  return with.lock(key, system_random()).map([&](const std::string& lock) {
+  return with.lock(key, system_random()).transform([&](const std::string& lock) {
     auto out = to_bytes(as_bytes(heading + lock + "\n"));
     append(out, key.encrypt(as_bytes(heading), content, system_random()));
     return out;
@@ -27,7 +27,7 @@ result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document
     return fail(ec::malformed, name + " is damaged, or is of another kind");
   const auto key = with.unlock(text.substr(heading.size(), lock_end - heading.size()));
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   auto plain = key->decrypt(as_bytes(heading), as_bytes(text.substr(lock_end + 1)));
   if (!plain)
     return fail(ec::corrupt, name + " is damaged or truncated; use another copy");

@@ -227,7 +227,8 @@ std::vector<erasure> find_unapplied(const environment& restored, std::vector<era
   for (const auto& each : own.erasures)
     recorded.insert(id_of(each));
   std::set<erasure_id> seen;
-  std::erase_if(erasures, [&, txn = restored.read()](const erasure& each) {
+  const auto txn = restored.read();
+  std::erase_if(erasures, [&](const erasure& each) {
     if (!seen.insert(id_of(each)).second)
       return true;
     if (each.what == erasure::kind::person)

@@ -20,7 +20,7 @@ status each_packed_chunk(const backup_reader& from, const std::function<status(c
   for (std::size_t number = 0; number < from.manifest().parts.size(); ++number) {
     const auto part = from.manifest().parts[number].kind == backup_part_kind::files ? from.read(number) : bytes{};
     if (!part)
-      return tl::make_unexpected(part.error());
+      return std::unexpected(part.error());
     for (bytes_view rest = *part; !rest.empty();) {
       const bool fits = rest.size() >= head_bytes && rest.size() - head_bytes >= read_u32(rest.data());
       const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
@@ -86,7 +86,7 @@ result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_so
       missing.push_back(*row);
   }
   flush();
-  return good.map([&] { return std::move(missing); });
+  return good.transform([&] { return std::move(missing); });
 }
 
 result<std::vector<file_row>> restore_files(const backup_reader& from, const environment& restored, file_store& into) {
@@ -107,7 +107,7 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
       return fail(ec::corrupt, "the backup lacks a part of file " + piece.name.id().hex());
     return file->add(piece.first, piece.blocks);
   });
-  return written.map([&] { return find_missing_files(restored, into); });
+  return written.transform([&] { return find_missing_files(restored, into); });
 }
 
 std::vector<file_row> find_missing_files(const environment& store, file_store& files) {
@@ -124,7 +124,7 @@ status verify_files(const std::filesystem::path& data, const verify_options& opt
   const auto store =
       environment::open({.directory = data, .read_only = true, .encrypted_by = options.encrypted_by}, all_tables());
   if (!store)
-    return tl::make_unexpected(store.error());
+    return std::unexpected(store.error());
   file_source files{**store, data, options.encrypted_by};
   each_stored_file(**store, [&](const file_row& row) {
     ++report.files;

@@ -45,7 +45,7 @@ result<std::uint32_t> read_backup_ttl_s(const std::filesystem::path& data,
                                         std::shared_ptr<const data_key> encrypted_by) {
   return environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(encrypted_by)},
                            all_tables())
-      .map([](const auto& store) { return read_retention(store->read()).rules.backups; });
+      .transform([](const auto& store) { return read_retention(store->read()).rules.backups; });
 }
 
 bool is_timestamped_backup(std::string_view name) {

@@ -52,7 +52,7 @@ result<stored_recovery> read_listed_recovery(const backup_target& from, const cl
   const auto prefix = recovery_prefix(cluster);
   const auto names = from.list(prefix, recovery_suffix);
   if (!names)
-    return tl::make_unexpected(names.error());
+    return std::unexpected(names.error());
   constexpr std::size_t read_max = 8; // more exist only if the writers may not delete
   stored_recovery out;
   for (const auto& name : std::span{*names}.last(std::min(names->size(), read_max))) {
@@ -62,7 +62,7 @@ result<stored_recovery> read_listed_recovery(const backup_target& from, const cl
     out.last_sequence = sequence_of(run);
     const auto document = from.get(name);
     if (!document)
-      return tl::make_unexpected(document.error());
+      return std::unexpected(document.error());
     auto record = decode_recovery(*document, cluster, with, from.url_of(name));
     if (record) {
       if (out.record)
@@ -75,7 +75,7 @@ result<stored_recovery> read_listed_recovery(const backup_target& from, const cl
     } else if (record.error().code == ec::corrupt || record.error().code == ec::malformed) {
       out.damaged.push_back(name);
     } else {
-      return tl::make_unexpected(record.error());
+      return std::unexpected(record.error());
     }
   }
   return out;
@@ -114,7 +114,7 @@ result<std::string> write_recovery(const backup_target& to, const recovery_recor
   const auto file = recovery_prefix(record.erasures.cluster) + run + std::string{recovery_suffix};
   auto done = encrypt_document(recovery_kind, as_bytes(to_json_text(fields)), with)
                   .and_then([&](const bytes& document) { return to.put(file, document); })
-                  .map([&] { return to.url_of(file); });
+                  .transform([&] { return to.url_of(file); });
   for (const auto* names : {&replaced.read, &replaced.damaged})
     for (const auto& name : *names)
       if (!done || !to.remove(name))

@@ -63,7 +63,7 @@ result<restoration> restoration::begin(const backup_reader& from, restore_option
                                    "backup");
   auto node = choose_member(from.manifest().members, options.node);
   if (!node)
-    return tl::make_unexpected(node.error());
+    return std::unexpected(node.error());
   options.node = std::move(*node);
   restoration out{from, std::move(options)};
   const auto& data = out.options_.data;
@@ -73,7 +73,7 @@ result<restoration> restoration::begin(const backup_reader& from, restore_option
   if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
     return fail(ec::locked, "another restore is running in " + data.string());
   if (auto empty = check_empty(data); !empty)
-    return tl::make_unexpected(empty.error());
+    return std::unexpected(empty.error());
   std::error_code failed;
   const auto free_bytes = fs::space(data, failed).available;
   const auto needed = from.manifest().size_bytes(backup_part_kind::log) + from.manifest().size_bytes(backup_part_kind::rows);
@@ -96,7 +96,7 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
   // Every part first: damage is found before anything is written. That is not worth a second download.
   for (std::size_t part = 0; !from_->is_remote() && part < from_->manifest().parts.size(); ++part)
     if (auto whole = from_->read(part); !whole)
-      return tl::make_unexpected(whole.error());
+      return std::unexpected(whole.error());
   std::error_code failed;
   fs::remove_all(restoring_in(options_.data), failed);
   constexpr std::uint64_t store_bytes_a_byte_max = 16;  // views and half-empty pages beside the log
@@ -106,14 +106,14 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
   auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
                                 all_tables());
   if (!into)
-    return tl::make_unexpected(into.error());
+    return std::unexpected(into.error());
   try {
     return replay(**into);
   } catch (const storage_failure& failure) {
     // LMDB cannot say that a disk is full.
     if (failure.code() == ec::io && fs::space(options_.data, failed).available < (64U << 20))
       return fail(ec::disk_full, options_.data.string() + " is full; nothing has been restored");
-    return tl::make_unexpected(failure.why());
+    return std::unexpected(failure.why());
   }
 }
 
@@ -163,7 +163,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
       continue;
     const auto content = from_->read(part);
     if (!content)
-      return tl::make_unexpected(content.error());
+      return std::unexpected(content.error());
     if (kind == backup_part_kind::rows ? begun || !store.load(manifest.base_snapshot.index, *content, check)
                                        : !read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
       return fail(ec::corrupt, "after log record " + to_string(head.index) + " there is no record");
@@ -202,7 +202,7 @@ result<std::uint64_t> restoration::replay(environment& into) {
 status restoration::check_node_key(const public_key& node_key, const std::shared_ptr<const data_key>& encrypted_by) const try {
   const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
   if (!store)
-    return tl::make_unexpected(store.error());
+    return std::unexpected(store.error());
   const auto txn = (*store)->read();
   const auto is_key_of = [&](const std::string& name) {
     const auto row = get<table::node_keys>(txn, {name});
@@ -216,23 +216,23 @@ status restoration::check_node_key(const public_key& node_key, const std::shared
                                        ". Replace them with the saved keys of node " + node() + ", or give --name " + each.address);
   return {};
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now) try {
   const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
   if (!store)
-    return tl::make_unexpected(store.error());
+    return std::unexpected(store.error());
   file_store files{options_.data, encrypted_by};
   auto missing = options_.with_files ? restore_files(*from_, **store, files) : find_missing_files(**store, files);
   if (missing && !missing->empty() && options_.more_files != nullptr)
     missing = restore_files(*options_.more_files, **store, files);
   if (!missing)
-    return tl::make_unexpected(missing.error());
+    return std::unexpected(missing.error());
   const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};
-  return write_restore_note(options_.data, note).map([&] { return loose_ends{std::move(*missing), note.erasures.size()}; });
+  return write_restore_note(options_.data, note).transform([&] { return loose_ends{std::move(*missing), note.erasures.size()}; });
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 status restoration::publish() {

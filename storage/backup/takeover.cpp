@@ -17,7 +17,7 @@ result<std::uint64_t> usable_epoch(s3::client& bucket, const s3::claimant& who, 
 }
 
 result<bool> has_unfinished_run(s3::client& bucket) {
-  return bucket.list(std::string{marker_directory}).map([](const std::vector<s3::listed_object>& markers) {
+  return bucket.list(std::string{marker_directory}).transform([](const std::vector<s3::listed_object>& markers) {
     return std::ranges::any_of(
         markers, [](const s3::listed_object& each) { return is_run_name(each.name.substr(marker_directory.size())); });
   });
@@ -31,7 +31,7 @@ result<std::int64_t> seconds_since_last_write(s3::client& bucket) {
         directory_of(bucket_series::backups), directory_of(bucket_series::archives)}) {
     const auto listed = bucket.list(directory);
     if (!listed)
-      return tl::make_unexpected(listed.error());
+      return std::unexpected(listed.error());
     for (const auto& each : *listed)
       newest = std::max(newest, each.modified);
   }
@@ -42,7 +42,7 @@ result<std::int64_t> seconds_since_last_write(s3::client& bucket) {
 status check_owner_is_idle(s3::client& bucket, const s3::claimant& who) {
   const auto found = s3::read_owner(bucket);
   if (!found || !*found || (*found)->owner.cluster != who.self.cluster) // s3::take_over() refuses another cluster
-    return found.map([](const auto&) {});
+    return found.transform([](const auto&) {});
   return seconds_since_last_write(bucket).and_then([&](std::int64_t age_s) -> status {
     if (age_s >= recent_write_s)
       return {};
@@ -61,17 +61,17 @@ result<takeover_result> take_over_prefix(s3::client& bucket, const s3::claimant&
                                          bool is_confirmed) {
   const auto epoch = usable_epoch(bucket, who, logged);
   if (!epoch)
-    return tl::make_unexpected(epoch.error());
+    return std::unexpected(epoch.error());
   // The owner needs a new epoch only to end a backup or an archive that was killed.
   const auto needs_epoch = *epoch == 0 ? result<bool>{true} : has_unfinished_run(bucket);
   if (!needs_epoch || !*needs_epoch)
-    return needs_epoch.map([&](bool) { return takeover_result{*epoch, false}; });
+    return needs_epoch.transform([&](bool) { return takeover_result{*epoch, false}; });
   if (*epoch != 0 && !is_confirmed)
     return fail(ec::configuration, "this cluster already owns " + bucket.where().url_of() +
                                        ", where a backup or an archive is unfinished. To end it, add --yes");
   return (is_confirmed ? status{} : check_owner_is_idle(bucket, who))
       .and_then([&] { return take_over_backups(bucket, who, logged.epoch); })
-      .map([](const s3::owner_record& owner) {
+      .transform([](const s3::owner_record& owner) {
         return takeover_result{owner.epoch, true};
       });
 }

@@ -14,7 +14,7 @@ member_changes::leader_view replicator::state::leader_view(steady_ms now) {
   std::function<status(const member_ordered&)> write;
   // With CHANGE_EARLY, waiting for the commit of the order would hide the bug.
   if (!SIGNET_BUG("ORDERS_FORGOTTEN") && !SIGNET_BUG("CHANGE_EARLY"))
-    write = [this](const member_ordered& what) { return store->propose(member_ordered_entry(what), true).map([](proposal_ticket) {}); };
+    write = [this](const member_ordered& what) { return store->propose(member_ordered_entry(what), true).transform([](proposal_ticket) {}); };
   return {store->consensus(),
           [this](const std::string& node) {
             candidate out;

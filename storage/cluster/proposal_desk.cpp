@@ -175,7 +175,7 @@ void proposal_desk::answer(position which, result<entry_result> outcome) {
 /// Its leader has not taken it this time.
 void proposal_desk::turned_down(position which, const error& why, steady_ms now) {
   if (!which->second.maybe || SIGNET_BUG("REFUSE_MAYBE"))
-    answer(which, tl::make_unexpected(why));
+    answer(which, std::unexpected(why));
   else if (why.code == ec::overloaded)
     queue_again(which, now, true, limits_.no_room_ms);
   else

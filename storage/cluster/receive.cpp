@@ -98,9 +98,9 @@ void replicator::state::take_proposals(const std::string& from, peer::proposals&
       if (!leads() || !known.member(from) || known[from].quarantined)
         return fail(ec::not_leader);
       if (auto room = store->proposable(each.entry, each.from_reserve, true); !room)
-        return tl::make_unexpected(room.error());  // before signatures are checked, which takes longer
+        return std::unexpected(room.error());  // before signatures are checked, which takes longer
       if (auto proven_here = check_proofs(each.entry, &store->proven()); !proven_here)
-        return tl::make_unexpected(proven_here.error());
+        return std::unexpected(proven_here.error());
       return store->propose(each.entry, each.from_reserve, proposer::peer);
     }();
     if (ticket)

@@ -204,7 +204,7 @@ result<std::unique_ptr<replicator>> replicator::open(replicator_options options,
   options.store.first_entries.founding_level = options.reads;
   auto opened = replica_store::open(options.store, now, wall);
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   const auto& store = **opened;
   if (store.level() > options.reads)
     return fail(ec::wrong_format, options.store.directory.string() + " was written by a newer version of signet");
@@ -222,7 +222,7 @@ result<proposal_ticket> replicator::propose(proposal what, steady_ms now, std::s
   if (s.store->joining())
     return fail(ec::not_leader, "this node has not been added to the cluster yet");
   if (auto good = s.store->proposable(*what.entry, what.from_reserve, s.leads()); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   if (verified)
     s.store->proven().keep(std::move(verified));
   return s.desk.take(std::move(what), now);

@@ -124,7 +124,7 @@ status rewrite_store(const rewriting_options& options) try {
   // Open as if to write: no node runs from here on.
   auto old = environment::open({.directory = options.data, .encrypted_by = options.from}, all_tables());
   if (!old)
-    return tl::make_unexpected(old.error());
+    return std::unexpected(old.error());
   // Another version may have tables that this one would leave behind.
   if (const auto format = find_format((*old)->read()); !format || format->min_reader > format_version)
     return fail(ec::wrong_format, "the store in " + options.data.string() +
@@ -144,9 +144,9 @@ status rewrite_store(const rewriting_options& options) try {
     return done;
   while (!work.swap())
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
-  return options.after_swap().map([&] { finish_shredding(options.data); });
+  return options.after_swap().transform([&] { finish_shredding(options.data); });
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 } // namespace signet::storage

@@ -48,7 +48,7 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
                    const std::string& prefix, std::span<const s3::unfinished_upload> uploads, bucket_audit& out) {
   const auto listed = bucket.list_versions(prefix);
   if (!listed)
-    return tl::make_unexpected(listed.error());
+    return std::unexpected(listed.error());
   // The rows are read after this index, so they include every object of this epoch that was begun up to it.
   const auto applied = read_applied(store.read()).index;
   const auto known = objects_named(store, prefix);
@@ -67,7 +67,7 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
       continue;
     const auto end = read_segments(bucket, object, segments_of(object) - 1, 1); // it may be newer than the listing
     if (!end && !is_object_damage(end.error()))
-      return tl::make_unexpected(end.error());
+      return std::unexpected(end.error());
     if (!end && must_exist(store.read(), object.key))
       out.damaged.push_back(object);
   }
@@ -79,13 +79,13 @@ status audit_shard(s3::client& bucket, const environment& store, std::uint64_t e
 result<bucket_audit> audit_bucket(s3::client& bucket, const environment& store, std::uint64_t epoch, wall_ms now) {
   const auto uploads = bucket.list_uploads(std::string{file_objects_directory});
   if (!uploads)
-    return tl::make_unexpected(uploads.error());
+    return std::unexpected(uploads.error());
   bucket_audit out;
   // Only a sixteenth of the names is in memory at a time.
   for (const char digit : std::string_view{"0123456789abcdef"})
     if (auto done = audit_shard(bucket, store, epoch, now, std::string{file_objects_directory} + digit, *uploads, out);
         !done)
-      return tl::make_unexpected(done.error());
+      return std::unexpected(done.error());
   return out;
 }
 

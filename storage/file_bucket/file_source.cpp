@@ -41,7 +41,7 @@ status file_source::read_object(const file_row& file, const file_object& object,
     opened ? (void)bucket_.emplace(std::move(*opened)) : (void)bucket_problem_.emplace(opened.error());
   }
   if (bucket_problem_)
-    return tl::make_unexpected(*bucket_problem_);
+    return std::unexpected(*bucket_problem_);
   block_checker checker{file.name};
   for (std::uint32_t first = 0; first < segments_of(object); first += segments_at_once) {
     auto blocks = read_segments(*bucket_, object, first, std::min(segments_at_once, segments_of(object) - first));

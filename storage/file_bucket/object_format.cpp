@@ -96,7 +96,7 @@ status delete_object(s3::client& bucket, const file_object& object) {
     return purged;
   const auto unfinished = bucket.list_uploads(name);
   if (!unfinished)
-    return tl::make_unexpected(unfinished.error());
+    return std::unexpected(unfinished.error());
   for (const auto& each : *unfinished)
     if (auto aborted = each.name == name ? bucket.abort_upload(each) : status{}; !aborted)
       return aborted;

@@ -37,7 +37,7 @@ error as_not_owner(const error& why) { return {ec::not_authorized, why.context};
 status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t epoch, head_marking marking) {
   const auto listed = bucket.list(std::string{heads_directory});
   if (!listed)
-    return tl::make_unexpected(listed.error());
+    return std::unexpected(listed.error());
   std::vector<std::string> older;
   bool has_advanced = true;
   for (const auto& each : *listed) {
@@ -45,7 +45,7 @@ status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t ep
     if (!mark || mark->epoch > epoch)
       continue;
     if (auto ours = mark->epoch == epoch ? s3::check_anchor(bucket, mark->anchor, who) : status{}; !ours)
-      return ours.map_error(as_not_owner);
+      return ours.transform_error(as_not_owner);
     if (mark->epoch < epoch || mark->anchor.index <= who.self.anchor.index)
       older.push_back(each.name);
     if (mark->epoch == epoch && mark->anchor.index >= who.self.anchor.index)
@@ -53,7 +53,7 @@ status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t ep
   }
   if (marking == head_marking::never || (marking == head_marking::if_advanced && !has_advanced))
     return {};
-  return bucket.put(head_mark{epoch, who.self.anchor}.new_name(), {}).map([&] {
+  return bucket.put(head_mark{epoch, who.self.anchor}.new_name(), {}).transform([&] {
     for (const auto& name : older)
       if (!bucket.purge(name))
         (void)bucket.remove(name); // under Object Lock, it can still be hidden
@@ -65,19 +65,20 @@ status check_heads(s3::client& bucket, const s3::claimant& who, std::uint64_t ep
 result<std::uint64_t> confirm_ownership(s3::client& bucket, const s3::claimant& who, const ownership_request& asked) {
   const auto found = s3::read_owner(bucket);
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   const auto epoch = *found ? (*found)->epoch : 0;
   if (epoch < asked.known_epoch)
     return fail(ec::configuration, bucket.where().url_of() + " lacks the owner record of epoch " +
                                        std::to_string(asked.known_epoch) +
                                        "; check s3.endpoint. If the bucket was emptied, run signet bucket take-over");
   if (!*found)
-    return asked.may_acquire ? s3::acquire(bucket, who).map([](const s3::owner_record& owner) { return owner.epoch; })
-                             : result<std::uint64_t>{0};
+    return asked.may_acquire
+               ? s3::acquire(bucket, who).transform([](const s3::owner_record& owner) { return owner.epoch; })
+               : result<std::uint64_t>{0};
   return s3::check_owner(bucket, **found, who)
-      .map_error(as_not_owner)
+      .transform_error(as_not_owner)
       .and_then([&] { return check_heads(bucket, who, epoch, asked.marking); })
-      .map([&] { return epoch; });
+      .transform([&] { return epoch; });
 }
 
 } // namespace signet::storage

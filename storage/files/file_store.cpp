@@ -47,11 +47,11 @@ result<digest> file_store::key_of(const digest& salt, bool to_write) {
     auto loaded = keys_.load("files.seed");
     is_seed_saved_ = loaded.has_value();
     if (!loaded && loaded.error().code == ec::not_found)
-      loaded = keys_.load("node.seed").map(derive_files_seed);
+      loaded = keys_.load("node.seed").transform(derive_files_seed);
     if (!loaded)
-      return tl::make_unexpected(loaded.error());
+      return std::unexpected(loaded.error());
     if (auto saved = to_write && !is_seed_saved_ ? keys_.save("files.seed", *loaded) : status{}; !saved)
-      return tl::make_unexpected(saved.error());
+      return std::unexpected(saved.error());
     seed_ = std::move(*loaded);
   }
   digest out;
@@ -112,11 +112,11 @@ result<descriptor> stored_file::open(bool to_write) {
     auto head = to_bytes(random_id<digest>(system_random()).view());
     append_u64(head, value(row_.since));
     if (auto written = write_exactly(out, 0, head); !written)
-      return tl::make_unexpected(written.error());
+      return std::unexpected(written.error());
   }
   return read_exactly(out, 0, digest::size)
       .and_then([&](const bytes& salt) { return store_.key_of(*digest::from(salt), to_write); })
-      .map([&](const digest& key) {
+      .transform([&](const digest& key) {
         key_ = key;
         return std::move(out);
       });
@@ -136,7 +136,7 @@ result<bytes> stored_file::read(std::uint32_t first, std::uint32_t count) {
       .and_then([&](const descriptor& file) { return read_exactly(file, file_head_bytes + from, end - from); })
       .and_then([&](bytes blocks) {
         crypt_blocks(name(), key_, first, blocks);
-        return checker_.check(first, blocks).map([&] { return std::move(blocks); });
+        return checker_.check(first, blocks).transform([&] { return std::move(blocks); });
       });
 }
 
@@ -153,7 +153,7 @@ status stored_file::add(std::uint32_t first, bytes_view blocks) {
     return checked;
   const auto file = open(true);
   if (!file)
-    return tl::make_unexpected(file.error());
+    return std::unexpected(file.error());
   auto good = to_bytes(blocks.first(name().offset_of(end) - from));
   crypt_blocks(name(), key_, held_, good);
   if (auto written = write_exactly(*file, file_head_bytes + from, good); !written)

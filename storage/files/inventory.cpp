@@ -28,7 +28,7 @@ result<copy_check::piece> copy_check::read_next() {
   if (file_.held() < file_.name().blocks())
     return fail(ec::not_found, "it is missing or incomplete");
   const auto count = std::min(piece_blocks_max, file_.held() - checked_);
-  return file_.read(checked_, count).map([&](bytes blocks) {
+  return file_.read(checked_, count).transform([&](bytes blocks) {
     return piece{std::exchange(checked_, checked_ + count), std::move(blocks)};
   });
 }
@@ -37,7 +37,7 @@ status check_copy(file_store& files, const file_row& row, const std::function<vo
   for (copy_check check{files, row}; !check.is_done();) {
     const auto piece = check.read_next();
     if (!piece)
-      return tl::make_unexpected(piece.error());
+      return std::unexpected(piece.error());
     if (take)
       take(*piece);
   }

@@ -24,7 +24,7 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
   if (sodium_init() < 0)
     return fail(ec::internal, "cannot initialize libsodium");
   if (auto sound = check_tables(tables); !sound)
-    return tl::make_unexpected(sound.error());
+    return std::unexpected(sound.error());
   auto s = std::make_unique<state>();
   s->options = options;
   use_test_key(s->options);
@@ -34,10 +34,10 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
     if (!fs::exists(data, failed))
       return fail(ec::not_found, data.string());
   } else if (auto made = make_durable_directories(options.directory); !made) {
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   }
   if (auto local = check_local_disk(options.directory); !local)
-    return tl::make_unexpected(local.error());
+    return std::unexpected(local.error());
   auto claim = opened_here::claim(options.directory);
   if (!claim)
     return fail(ec::locked, options.directory.string() + " is open in this process already");
@@ -45,33 +45,33 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
   if (!options.read_only) {
     auto lock = lock_for_writing(options.directory);
     if (!lock)
-      return tl::make_unexpected(lock.error());
+      return std::unexpected(lock.error());
     s->writer_lock = std::move(*lock);
     if (!fs::exists(data, failed))
       if (auto made = create_data_file(s->options, tables, data_file_of(options.directory)); !made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
   }
   auto size = fs::file_size(data, failed);
   if (failed || size < 2 * 512)
     return fail(ec::corrupt, data.string() + " is too short to be a data file");
   if (!options.read_only)  // beside a writer nobody could say
     if (auto whole = check_length(data); !whole)
-      return tl::make_unexpected(whole.error());
+      return std::unexpected(whole.error());
   auto flags = open_flags | (options.read_only ? MDB_RDONLY : 0U) | (SIGNET_BUG("NOSYNC") ? MDB_NOSYNC : 0U);
   const auto unswapped = keep_files(options.directory);
   auto env = open_env(options, options.directory, flags, tables.size());
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   s->env = std::move(*env);
   if (int file = -1; mdb_env_get_fd(s->env.get(), &file) == 0)
     hold_data_file(file);
   if (auto fits = check_key(s->env.get(), s->options); !fits)
-    return tl::make_unexpected(fits.error());
+    return std::unexpected(fits.error());
   auto opened = open_tables(s->env.get(), tables, false, s->tables);
   if (opened && !options.read_only && std::find(s->tables.begin(), s->tables.end(), absent) != s->tables.end())
     opened = open_tables(s->env.get(), tables, true, s->tables);  // a newer program brings a new table
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   s->has_row_keys = s->keys.open(s->env.get());
   for (const auto table : tables)
     s->refs[table.slot] = table;
@@ -79,7 +79,7 @@ result<std::unique_ptr<environment>> environment::open(const environment_options
   replay_tail(out->state_, true);
   return out;
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 status environment::set_aside(const fs::path& directory, const std::string& name) {
@@ -91,7 +91,7 @@ status environment::set_aside(const fs::path& directory, const std::string& name
     return fail(ec::locked, directory.string() + " is open in this process already");
   auto lock = lock_for_writing(directory);
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   const auto aside = directory / name;
   if (fs::exists(aside, failed))
     return fail(ec::already_exists, aside.string());
@@ -123,9 +123,9 @@ result<bool> environment::encrypted(const fs::path& directory) {
   const auto unswapped = keep_files(directory);
   auto env = open_env({.directory = directory}, directory, open_flags | MDB_RDONLY, 1);
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   const auto mark = find_mark(env->get());
-  return mark ? result<bool>{mark->has_value()} : tl::make_unexpected(mark.error());
+  return mark ? result<bool>{mark->has_value()} : std::unexpected(mark.error());
 }
 
 std::shared_ptr<environment::state> environment::current() const {

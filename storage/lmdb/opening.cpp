@@ -141,7 +141,7 @@ result<std::optional<bytes>> find_mark(MDB_env* env) {
 status check_key(MDB_env* env, const environment_options& options) {
   const auto mark = find_mark(env);
   if (!mark)
-    return tl::make_unexpected(mark.error());
+    return std::unexpected(mark.error());
   const auto data = options.directory.string();
   const auto* key = options.encrypted_by.get();
   if (!*mark && key == nullptr)
@@ -172,7 +172,7 @@ status create_data_file(const environment_options& options, std::span<const tabl
   {
     auto env = open_env(options, fresh, open_flags | MDB_NOSUBDIR, tables.size());
     if (!env)
-      return tl::make_unexpected(env.error());
+      return std::unexpected(env.error());
     handles unused{};
     if (auto made = open_tables(env->get(), tables, true, unused); !made)
       return made;

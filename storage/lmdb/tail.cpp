@@ -52,10 +52,12 @@ void environment::replay_tail(const std::shared_ptr<state>& of, bool is_opening)
   };
   if (std::exchange(of->replayed_commit, commit) != commit) {
     of->tail.reset();
-    if (const auto key = txn.get(tail_table, as_bytes(tail_row_name)))
-      tail_file::open(of->options.directory, *key, of->options.read_only)
-          .map([&](tail_file&& opened) { of->tail = std::move(opened); })
-          .map_error(report);
+    if (const auto key = txn.get(tail_table, as_bytes(tail_row_name))) {
+      if (auto opened = tail_file::open(of->options.directory, *key, of->options.read_only))
+        of->tail = std::move(*opened);
+      else
+        report(opened.error());
+    }
     of->publish(of->tail ? std::make_shared<overlay>(commit) : nullptr);
   }
   if (!of->tail || SIGNET_BUG("TAIL_UNREAD"))

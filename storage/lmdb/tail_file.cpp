@@ -26,7 +26,7 @@ bytes tail_header(bytes_view identity) {
   return out;
 }
 
-tl::unexpected<error> damaged_tail(const std::filesystem::path& path, std::string_view what) {
+std::unexpected<error> damaged_tail(const std::filesystem::path& path, std::string_view what) {
   return fail(ec::corrupt, path.string() + " " + std::string{what} +
                                ", so the store may lack the last entries that it acknowledged. Next: put the file "
                                "back; or, on a node of a cluster, run signet recover --config FILE --name NODE; or "
@@ -73,7 +73,7 @@ result<tail_file> tail_file::create(const std::filesystem::path& directory, std:
     written = sync_directory(path.parent_path());
   if (!written) {
     ::unlink(path.c_str());
-    return tl::make_unexpected(written.error());
+    return std::unexpected(written.error());
   }
   return tail_file{path, std::move(file), std::move(identity)};
 }
@@ -95,7 +95,7 @@ result<tail_file> tail_file::open(const std::filesystem::path& directory, bytes_
   const auto expected = tail_header(row);
   const auto header = read_exactly(out.file_, 0, expected.size());
   if (!header)
-    return tl::make_unexpected(header.error());
+    return std::unexpected(header.error());
   if (*header != expected)
     return damaged_tail(path, "is damaged or belongs to another copy of the store");
   out.start_generation(row);
@@ -182,7 +182,7 @@ std::optional<error> tail_file::find_gap() const {
     later += tail_block_bytes;
   if (later >= size_bytes_ || decrypt_frame(end_)) // a running node may have written both frames meanwhile
     return std::nullopt;
-  return damaged_tail(path_, "is damaged at byte " + std::to_string(end_)).value();
+  return damaged_tail(path_, "is damaged at byte " + std::to_string(end_)).error();
 }
 
 void tail_file::sync_last_frame() {

@@ -244,16 +244,16 @@ struct core::state {
   template <class Step, class More>
   result<update> run(steady_ms now, std::vector<entry>& given, Step first, More more) {
     if (dead)
-      return tl::make_unexpected(*dead);
+      return std::unexpected(*dead);
     shim_clock(engine.get(), value(now));
     update out;
     shim_output raw{};
     if (auto good = absorb(first(&raw), raw, given, out); !good)
-      return tl::make_unexpected(good.error());
+      return std::unexpected(good.error());
     if (auto good = absorb(more(&raw), raw, given, out); !good)
-      return tl::make_unexpected(good.error());
+      return std::unexpected(good.error());
     if (auto good = settle(now, out); !good)
-      return tl::make_unexpected(good.error());
+      return std::unexpected(good.error());
     if (leads() && own_term != term()) {
       own_term = term();
       heard.clear();
@@ -262,7 +262,7 @@ struct core::state {
       if (out.entries) {
         own_first = out.entries->first;
       } else if (auto good = append_barrier(now, out); !good) {
-        return tl::make_unexpected(good.error());
+        return std::unexpected(good.error());
       }
     }
     refresh_newest();
@@ -317,10 +317,10 @@ struct core::state {
         return fail(ec::configuration, "no node with this id has the required role");
       case SHIM_CONFLICT:
         dead = error{ec::corrupt, "a committed entry conflicts with the leader's log"};
-        return tl::make_unexpected(*dead);
+        return std::unexpected(*dead);
       case SHIM_DEAD:
         dead = error{ec::internal, "consensus has stopped; restart the node"};
-        return tl::make_unexpected(*dead);
+        return std::unexpected(*dead);
       case SHIM_OK:
         break;
     }
@@ -514,7 +514,7 @@ result<core> core::start(boot from, hard_state durable, steady_ms now, update& f
                       static_cast<std::uint32_t>(entries.size()), out);
   });
   if (!started)
-    return tl::make_unexpected(started.error());
+    return std::unexpected(started.error());
   first = std::move(*started);
 #ifdef SIGNET_TEST_HOOKS
   s->durable = log_index{shim_last_index(s->engine.get())};
@@ -540,7 +540,7 @@ result<update> core::submit(std::vector<bytes> commands, steady_ms now) {
 result<update> core::receive(incoming from_peer, steady_ms now) {
   auto& s = *state_;
   if (s.dead)
-    return tl::make_unexpected(*s.dead);
+    return std::unexpected(*s.dead);
   shim_clock(s.engine.get(), value(now));
   bool drop = false;
   if (auto fault = s.fault_in_message(from_peer, drop))
@@ -648,11 +648,11 @@ result<update> core::snapshot_taken(log_index applied, signet::term at, steady_m
 result<update> core::change(const configuration& next, steady_ms now) {
   auto& s = *state_;
   if (s.dead)
-    return tl::make_unexpected(*s.dead);
+    return std::unexpected(*s.dead);
   if (!s.leads())
     return fail(ec::not_leader, "only the leader changes the configuration");
   if (auto good = check(next); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   auto step = single_step(s.newest, next);
   if (!step)
     return fail(ec::configuration, "one step at a time: append a member, remove one, or change one role");
@@ -672,7 +672,7 @@ result<update> core::change(const configuration& next, steady_ms now) {
       caught_up(step->changed->first.id) != learner_state::finished)
     return fail(ec::overloaded, "server " + to_string(step->changed->first.id) + " has not caught up yet");
   if (auto good = s.majority_ready(next, now); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
 
   std::vector<entry> given{{current_term(), entry_type::change, encode(next)}};
   auto raw = for_shim(given);

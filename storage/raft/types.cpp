@@ -138,7 +138,7 @@ result<configuration> decode_configuration(bytes_view raw) {
     members.push_back({server_id{*id}, std::move(*address), static_cast<member_role>(*role)});
   }
   if (auto good = check(members); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   auto padding = in.left();
   if (padding.size() >= 8 || std::any_of(padding.begin(), padding.end(), [](auto x) { return x != 0; }))
     return fail(ec::malformed, "a configuration with bytes behind it");

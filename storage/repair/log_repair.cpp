@@ -46,7 +46,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
     if (!given.contains(*at)) {
       auto fetched = fetch(*at, read_retention(txn).newest);
       if (!fetched)
-        return tl::make_unexpected(fetched.error());
+        return std::unexpected(fetched.error());
       given.emplace(*at, std::move(*fetched));
     }
     const auto record = log_record::decode(given.at(*at));
@@ -78,18 +78,18 @@ result<std::vector<log_index>> repair_records(const replica_options& options, co
   const repairing_store throughout; // a write to a damaged page can corrupt memory, which may show at any free()
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   std::set<log_index> todo{which.begin(), which.end()};
   given_records given;
   for (;;) {
     try {
       if (auto done = put_back(**env, todo, given, fetch); !done)
-        return tl::make_unexpected(done.error());
+        return std::unexpected(done.error());
       return std::vector<log_index>{todo.begin(), todo.end()};
     } catch (const storage_failure& why) {
       const auto another = find_damaged_record(why.why().context);
       if (!another || todo.size() >= records_max || !todo.insert(*another).second)
-        return tl::make_unexpected(why.why());
+        return std::unexpected(why.why());
     }
   }
 }

@@ -16,7 +16,7 @@ template <class F>
 status in_one_transaction(const replica_options& options, F&& write) {
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   try {
     auto txn = (*env)->write();
     if (auto good = write(txn); !good)
@@ -26,7 +26,7 @@ status in_one_transaction(const replica_options& options, F&& write) {
     txn.commit();
     return {};
   } catch (const storage_failure& failure) {
-    return tl::make_unexpected(failure.why());
+    return std::unexpected(failure.why());
   }
 }
 
@@ -50,16 +50,16 @@ result<bool> replica_store::founded(const std::filesystem::path& directory, std:
   if (!present(directory))
     return false;
   if (auto whole = check_length_at_rest(directory); !whole)
-    return tl::make_unexpected(whole.error());
+    return std::unexpected(whole.error());
   // Stored data: a store of an earlier release lacks some tables, so only this one is opened.
   const std::array<table_ref, 1> only{table::meta::ref};
   auto env = environment::open({.directory = directory, .read_only = true, .encrypted_by = std::move(encrypted_by)}, only);
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   try {
     return holds_format((*env)->read());
   } catch (const storage_failure& failure) {
-    return tl::make_unexpected(failure.why());
+    return std::unexpected(failure.why());
   }
 }
 
@@ -131,7 +131,7 @@ result<bool> restored_alone(const std::filesystem::path& directory, std::shared_
   const std::array<table_ref, 2> needed{table::meta::ref, table::log::ref};
   auto env = environment::open({.directory = directory, .read_only = true, .encrypted_by = std::move(encrypted_by)}, needed);
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   try {
     const auto txn = (*env)->read();
     const auto restored = find_restored(txn);
@@ -141,7 +141,7 @@ result<bool> restored_alone(const std::filesystem::path& directory, std::shared_
     const auto standing = find_members(txn);
     return whose && standing && raft::sole_voter_of(standing->members) == whose->self;
   } catch (const storage_failure& failure) {
-    return tl::make_unexpected(failure.why());
+    return std::unexpected(failure.why());
   }
 }
 

@@ -71,7 +71,7 @@ bool replica_store::state::compact_on() {
   } catch (const storage_failure& why) {
     if (why.code() == ec::corrupt)
       throw;
-    compacted = {.outcome = tl::make_unexpected(why.why())};
+    compacted = {.outcome = std::unexpected(why.why())};
   }
   if (whole && rewriting->swap())
     compacted.runs = false;

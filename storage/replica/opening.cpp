@@ -60,7 +60,7 @@ result<std::optional<raft::boot>> replica_store::state::read_store() {
   first = std::max(first, std::min(next(read_pruning(from).front), begins.standing.index));
   auto boot = raft::boot::examine(options.consensus, hard_state, std::move(snapshot), first, read_tail(from, first));
   if (!boot)
-    return tl::make_unexpected(boot.error());
+    return std::unexpected(boot.error());
   return std::optional{std::move(*boot)};
 }
 
@@ -82,7 +82,7 @@ std::vector<raft::entry> replica_store::state::read_tail(const read_txn& from, l
 status replica_store::state::start(steady_ms now, wall_ms wall) {
   auto found = read_store();
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   if (store_name.is_zero()) {  // a directory from before stores had names
     auto txn = env->write();
     store_name = random_id<peer::store_id>(*options.random);
@@ -104,7 +104,7 @@ status replica_store::state::start(steady_ms now, wall_ms wall) {
   raft::update begun;
   auto started = raft::core::start(std::move(*boot), hard_state, now, begun);
   if (!started)
-    return tl::make_unexpected(started.error());
+    return std::unexpected(started.error());
   core.emplace(std::move(*started));
   absorb(std::move(begun), carried);
   // `wall` has not been checked for a jump yet, so it must not become the time of an existing log.

@@ -17,7 +17,7 @@ auto guarded(F&& f) -> decltype(f()) {
   try {
     return f();
   } catch (const storage_failure& failure) {
-    return tl::make_unexpected(failure.why());
+    return std::unexpected(failure.why());
   }
 }
 
@@ -40,14 +40,14 @@ result<std::unique_ptr<replica_store>> replica_store::open(replica_options optio
     return fail(ec::not_found, options.directory.string() + " contains no store");
   auto env = environment::open(environment_options_of(options), all_tables());
   if (!env)
-    return tl::make_unexpected(env.error());
+    return std::unexpected(env.error());
   forget_rewriting(options.directory);
   auto s = std::make_unique<state>();
   s->options = std::move(options);
   s->env = std::move(*env);
   auto started = guarded([&] { return s->start(now, wall); });
   if (!started)
-    return tl::make_unexpected(started.error());
+    return std::unexpected(started.error());
   return std::unique_ptr<replica_store>(new replica_store(std::move(s)));
 }
 
@@ -59,7 +59,7 @@ status replica_store::proposable(bytes_view entry, bool from_reserve, bool leadi
   if (auto has_room = s.may_propose(entry, from_reserve, leading); !has_room)
     return has_room;
   if (auto stamp = entry_time(entry); !stamp)
-    return tl::make_unexpected(stamp.error());
+    return std::unexpected(stamp.error());
   return check_writable(entry, s.level);
 }
 
@@ -68,10 +68,10 @@ result<proposal_ticket> replica_store::propose(bytes_view entry, bool from_reser
   if (!s.core)
     return fail(ec::not_leader, "this node has not been added to the cluster yet");
   if (auto good = proposable(entry, from_reserve, true); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   auto copy = to_bytes(entry);
   if (auto good = set_entry_time(copy, wall_ms{}); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   auto ticket = proposal_ticket{++s.tickets};
   s.in_flight_bytes += copy.size();
   s.queue.push_back({ticket, std::move(copy), from});

@@ -303,7 +303,7 @@ void replica_store::state::hand_out(turn_result& out) {
 
 status replica_store::state::step_between_turns(result<raft::update> stepped, steady_ms now) {
   if (!stepped && !core->failed())
-    return tl::make_unexpected(stepped.error());
+    return std::unexpected(stepped.error());
   absorb(std::move(stepped), carried);
   free_space.reset();  // the last turn has written since it measured
   finish(now, carried);

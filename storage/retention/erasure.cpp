@@ -36,10 +36,10 @@ bool is_own_post(const read_txn& txn, const retention_command& what) {
   return find_posts(txn, log_index{what.place}, what.who).contains(what.message);
 }
 
-tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const retention_command& what) {
+std::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const retention_command& what) {
   const log_index index{what.place};
   if (what.place == 0 || index > read_applied(txn).index)
-    return tl::make_unexpected(ec::not_found);
+    return std::unexpected(ec::not_found);
   const auto record = read_past(txn, index);
   const auto batch = batch_of(record.entry);
   for (std::uint16_t leaf = 0; batch && leaf < batch->size(); ++leaf) {
@@ -48,11 +48,11 @@ tl::expected<std::uint16_t, ec> find_own_message(const read_txn& txn, const rete
       continue;
     const auto position = position_of(txn, header->recipient, index, leaf);
     if (value(position) != 0 && header->recipient != what.who && is_acknowledged(txn, header->recipient, position))
-      return tl::make_unexpected(ec::acknowledged);
+      return std::unexpected(ec::acknowledged);
     if (value(position) != 0)
       return leaf;
   }
-  return tl::make_unexpected(ec::not_found);
+  return std::unexpected(ec::not_found);
 }
 
 /// The message goes wherever it is or appears later: in this record, as a copy, or sent again after a restore.
@@ -233,17 +233,17 @@ ec validate_retention_command(const read_txn& txn, const retention_command& what
   return leaf ? ec::ok : leaf.error();
 }
 
-tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command) {
+std::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command) {
   if (command.what == retention_command::kind::inbox) {
     command.place = std::min(command.place, value(read_inbox_head(txn, command.who)));
     return is_cleared(txn, command.who, inbox_position{command.place}) ? std::nullopt : std::optional{command};
   }
   if (command.place == 0 || command.place > value(read_applied(txn).index))
-    return tl::make_unexpected(ec::not_found);
+    return std::unexpected(ec::not_found);
   const auto posts = find_posts(txn, log_index{command.place}, command.who);
   if (command.message.is_zero() && !posts.empty() && is_pruned(txn, log_index{command.place})) {
     if (posts.size() > 1)
-      return tl::make_unexpected(ec::not_found);
+      return std::unexpected(ec::not_found);
     command.message = *posts.begin();
   }
   if (posts.contains(command.message))
@@ -256,7 +256,7 @@ tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_tx
     command.message = batch->link(0);
   if (posts.contains(command.message))
     return command;
-  return find_own_message(txn, command).map([&](std::uint16_t leaf) {
+  return find_own_message(txn, command).transform([&](std::uint16_t leaf) {
     return batch->is_gone(leaf) ? std::nullopt : std::optional{command};
   });
 }

@@ -14,7 +14,7 @@ class redaction_plan;
 ec validate_retention_command(const read_txn& txn, const retention_command& what);
 /// What a client wants, made exact: the link of a record's only message, the end of the inbox. Nothing: it is gone
 /// already.
-tl::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command);
+std::expected<std::optional<retention_command>, ec> resolve_erasure(const read_txn& txn, retention_command command);
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);

@@ -68,7 +68,7 @@ result<credentials> access::current_credentials() const {
 result<access> read_access(const variables& from, std::string_view bucket) {
   access out;
   if (auto read = read_endpoint(first_set(from, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}), out); !read)
-    return tl::make_unexpected(read.error());
+    return std::unexpected(read.error());
   out.region = first_set(from, {"AWS_REGION", "AWS_DEFAULT_REGION"}, "us-east-1");
   if (!is_one_word(out.region))
     return fail(ec::configuration, "the S3 region contains a space or a special character");
@@ -80,13 +80,13 @@ result<access> read_access(const variables& from, std::string_view bucket) {
   out.virtual_hosted = addressing == "virtual";
   out.ca_file = first_set(from, {"AWS_CA_BUNDLE"});
   if (auto checked = check_pem_file_size(out.ca_file); !checked)
-    return tl::make_unexpected(checked.error());
+    return std::unexpected(checked.error());
   out.fixed = {first_set(from, {"AWS_ACCESS_KEY_ID"}), first_set(from, {"AWS_SECRET_ACCESS_KEY"}),
                first_set(from, {"AWS_SESSION_TOKEN"})};
   out.profile = first_set(from, {"AWS_PROFILE"}, "default");
   if (out.fixed.key_id.empty())
     out.credentials_file = choose_credentials_file(from, out.profile);
-  return out.current_credentials().map([&](const credentials&) { return out; });
+  return out.current_credentials().transform([&](const credentials&) { return out; });
 }
 
 } // namespace signet::storage::s3

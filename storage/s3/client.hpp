@@ -92,11 +92,11 @@ private:
   };
 
   result<answer> send(const request& what);
-  tl::expected<answer, refusal> attempt(const request& what, const std::string& body_sha256);
+  std::expected<answer, refusal> attempt(const request& what, const std::string& body_sha256);
   refusal refusal_of(const answer& got, const credentials& used) const;
   void back_off(unsigned failures) const;
   result<std::vector<listed_object>> list_pages(const std::string& prefix, bool versions);
-  tl::unexpected<error> bad_listing(const std::string& prefix, const char* why) const;
+  std::unexpected<error> bad_listing(const std::string& prefix, const char* why) const;
 
   access access_;
   location where_;

@@ -41,7 +41,7 @@ result<temporary_credentials> read_process_output(const std::string& output, con
                 source + " printed an Expiration that has passed, or is not of the form 2027-01-31T12:00:00Z");
   return check_credentials({text_of("AccessKeyId"), text_of("SecretAccessKey"), text_of("SessionToken")},
                            "the output of " + source)
-      .map([&](const credentials& found) {
+      .transform([&](const credentials& found) {
         return temporary_credentials{found, now + (*expires - now) / 2, *expires};
       });
 }
@@ -111,7 +111,7 @@ result<credentials> run_credential_process(const std::string& command, const std
     known.failure = fresh.error();
     known.last.renew_at = std::time(nullptr) + retry_s;
   }
-  return is_valid() ? result<credentials>{known.last.values} : tl::make_unexpected(known.failure);
+  return is_valid() ? result<credentials>{known.last.values} : std::unexpected(known.failure);
 }
 
 } // namespace signet::storage::s3

@@ -72,7 +72,7 @@ std::optional<listing_page> read_listing_page(const xml_element& page, const std
   return out;
 }
 
-tl::unexpected<error> client::bad_listing(const std::string& prefix, const char* why) const {
+std::unexpected<error> client::bad_listing(const std::string& prefix, const char* why) const {
   return fail(ec::io, "cannot list " + where_.url_of(prefix) + ": " + why);
 }
 
@@ -88,7 +88,7 @@ result<std::vector<listed_object>> client::list_pages(const std::string& prefix,
                            .query = query,
                            .xml_root = versions ? "ListVersionsResult" : "ListBucketResult"});
     if (!got)
-      return tl::make_unexpected(got.error());
+      return std::unexpected(got.error());
     auto page = read_listing_page(got->xml, where_.prefix + prefix, versions);
     if (!page)
       return bad_listing(prefix, "the server sent an invalid entry");
@@ -113,7 +113,7 @@ result<std::vector<unfinished_upload>> client::list_uploads(const std::string& p
   const fields query{{"uploads", ""}, {"prefix", where_.prefix + prefix}, {"encoding-type", "url"}};
   const auto got = send({.method = "GET", .name = {}, .query = query, .xml_root = "ListMultipartUploadsResult"});
   if (!got)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   const auto encoding = got->xml.text_of("EncodingType");
   std::vector<unfinished_upload> out;
   for (const auto& entry : got->xml.children)

@@ -30,14 +30,14 @@ status object_writer::write(bytes_view content) {
 }
 
 status object_writer::wait_for_part() {
-  return sent_.valid() ? sent_.get().map([&](const std::string& etag) { etags_.push_back(etag); }) : status{};
+  return sent_.valid() ? sent_.get().transform([&](const std::string& etag) { etags_.push_back(etag); }) : status{};
 }
 
 status object_writer::send_part() {
   const auto ready = upload_.id.empty()
-                         ? bucket_.begin_upload(upload_.name).map([&](const std::string& id) { upload_.id = id; })
+                         ? bucket_.begin_upload(upload_.name).transform([&](const std::string& id) { upload_.id = id; })
                          : wait_for_part();
-  return ready.map([&] {
+  return ready.transform([&] {
     sending_.swap(filling_);
     filling_.clear();
     filling_.reserve(sending_.size());
@@ -52,7 +52,7 @@ status object_writer::finish() {
   return send_part()
       .and_then([&] { return wait_for_part(); })
       .and_then([&] { return bucket_.complete_upload(upload_, etags_, size_bytes_); })
-      .map([&] { upload_.id.clear(); });
+      .transform([&] { upload_.id.clear(); });
 }
 
 } // namespace signet::storage::s3

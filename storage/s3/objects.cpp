@@ -6,7 +6,7 @@ namespace {
 
 constexpr auto ignore_answer = [](const auto&) {};
 
-status unless_absent(const error& why) { return why.code == ec::not_found ? status{} : tl::make_unexpected(why); }
+status unless_absent(const error& why) { return why.code == ec::not_found ? status{} : std::unexpected(why); }
 
 fields version_query(const std::string& version) {
   if (version.starts_with(generation_prefix))
@@ -17,18 +17,18 @@ fields version_query(const std::string& version) {
 } // namespace
 
 status client::put(const std::string& name, bytes_view content) {
-  return send({.method = "PUT", .name = name, .body = content}).map(ignore_answer);
+  return send({.method = "PUT", .name = name, .body = content}).transform(ignore_answer);
 }
 
 status client::put_new(const std::string& name, bytes_view content) {
   const auto done = send({.method = "PUT", .name = name, .headers = {{"if-none-match", "*"}}, .body = content});
-  return !done && done.error().code == ec::wrong_format ? put(name, content) : done.map(ignore_answer);
+  return !done && done.error().code == ec::wrong_format ? put(name, content) : done.transform(ignore_answer);
 }
 
 result<bytes> client::get(const std::string& name, std::size_t bytes_max, const std::string& version) {
   auto got = send({.method = "GET", .name = name, .query = version_query(version), .answer_bytes_max = bytes_max});
   if (!got)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   if (got->body.size() > bytes_max)
     return fail(ec::too_large, "cannot read " + where_.url_of(name) + ": it is larger than expected");
   return std::move(got->body);
@@ -41,7 +41,7 @@ result<bytes> client::get_range(const std::string& name, std::uint64_t offset, s
                    .headers = {{"range", "bytes=" + first + std::to_string(offset + size - 1)}},
                    .answer_bytes_max = size});
   if (!got)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   if (got->status == 206 ? !got->content_range.starts_with("bytes " + first) : offset != 0)
     return fail(ec::io, "cannot read " + where_.url_of(name) + ": the server did not send the requested range");
   if (got->body.size() != size)
@@ -57,7 +57,7 @@ status client::remove(const std::string& name, const std::string& version) {
 status client::purge(const std::string& name) {
   const auto versions = list_versions(name);
   if (!versions)
-    return tl::make_unexpected(versions.error());
+    return std::unexpected(versions.error());
   for (const auto& each : *versions)
     if (auto removed = each.name == name ? remove(name, each.version) : status{}; !removed)
       return removed;
@@ -75,7 +75,7 @@ result<std::string> client::begin_upload(const std::string& name) {
 
 result<std::string> client::upload_part(const unfinished_upload& upload, std::size_t number, bytes_view content) {
   const fields query{{"partNumber", std::to_string(number)}, {"uploadId", upload.id}};
-  return send({.method = "PUT", .name = upload.name, .query = query, .body = content}).map([](const answer& got) {
+  return send({.method = "PUT", .name = upload.name, .query = query, .body = content}).transform([](const answer& got) {
     return got.etag;
   });
 }
@@ -93,7 +93,7 @@ status client::complete_upload(const unfinished_upload& upload, std::span<const 
                           .body = as_bytes(parts),
                           .xml_root = "CompleteMultipartUploadResult"});
   if (done || done.error().code != ec::not_found)
-    return done.map(ignore_answer);
+    return done.transform(ignore_answer);
   // An earlier attempt may have completed the upload, and only its answer was lost.
   return list(upload.name).and_then([&](const std::vector<listed_object>& found) {
     const bool is_there = !found.empty() && found[0].name == upload.name && found[0].size_bytes == size_bytes;
@@ -112,7 +112,7 @@ result<bool> client::is_versioned() {
   const auto got =
       send({.method = "GET", .name = {}, .query = {{"versioning", ""}}, .xml_root = "VersioningConfiguration"});
   if (!got && got.error().code != ec::wrong_format)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   return is_versioned_.emplace(got && !got->xml.text_of("Status").empty());
 }
 
@@ -120,7 +120,7 @@ result<bool> client::has_object_lock() {
   const auto got =
       send({.method = "GET", .name = {}, .query = {{"object-lock", ""}}, .xml_root = "ObjectLockConfiguration"});
   if (!got && got.error().code != ec::not_found && got.error().code != ec::wrong_format)
-    return tl::make_unexpected(got.error());
+    return std::unexpected(got.error());
   return got && got->xml.text_of("ObjectLockEnabled") == "Enabled";
 }
 

@@ -41,17 +41,17 @@ status check_unusual_prefix(client& bucket) {
 /// check_unchanged().
 result<owner_record> add_epoch(client& bucket, std::uint64_t epoch, const claimant& who) {
   if (const auto usable = check_unusual_prefix(bucket); !usable)
-    return tl::make_unexpected(usable.error());
+    return std::unexpected(usable.error());
   if (auto put = bucket.put_new(name_of_epoch(epoch), as_bytes(encode_claim(who.self)));
       !put && put.error().code != ec::already_exists)
-    return tl::make_unexpected(put.error());
+    return std::unexpected(put.error());
   return read_claim(bucket, name_of_epoch(epoch)).and_then([&](const claim& winner) {
     const owner_record found{epoch, winner};
-    return check_owner(bucket, found, who).map([&] { return found; });
+    return check_owner(bucket, found, who).transform([&] { return found; });
   });
 }
 
-tl::unexpected<error> of_another_cluster(const client& bucket) {
+std::unexpected<error> of_another_cluster(const client& bucket) {
   return fail(ec::configuration, bucket.where().url_of() + " belongs to another cluster; choose another prefix");
 }
 
@@ -90,7 +90,7 @@ result<claim> decode_claim(std::string_view text, const std::string& url) try {
 result<std::optional<owner_record>> read_owner(client& bucket) {
   const auto records = bucket.list(std::string{owner_directory});
   if (!records)
-    return tl::make_unexpected(records.error());
+    return std::unexpected(records.error());
   std::uint64_t newest = 0;
   for (const auto& each : *records) {
     std::uint64_t epoch = 0;
@@ -100,7 +100,7 @@ result<std::optional<owner_record>> read_owner(client& bucket) {
   }
   if (newest == 0)
     return std::nullopt;
-  return read_claim(bucket, name_of_epoch(newest)).map([&](const claim& owner) {
+  return read_claim(bucket, name_of_epoch(newest)).transform([&](const claim& owner) {
     return std::optional{owner_record{newest, owner}};
   });
 }
@@ -128,7 +128,7 @@ status check_owner(const client& bucket, const owner_record& found, const claima
 
 result<owner_record> acquire(client& bucket, const claimant& who) {
   return read_owner(bucket).and_then([&](const std::optional<owner_record>& found) {
-    return found ? check_owner(bucket, *found, who).map([&] { return *found; }) : add_epoch(bucket, 1, who);
+    return found ? check_owner(bucket, *found, who).transform([&] { return *found; }) : add_epoch(bucket, 1, who);
   });
 }
 

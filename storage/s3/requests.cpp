@@ -38,7 +38,7 @@ result<client> client::open(std::string_view url, const variables& from, client_
       return fail(ec::configuration, "AWS_MAX_ATTEMPTS must be a whole number of 1 or more, not \"" + text + "\"");
   }
   return parse_location(url).and_then([&](const location& where) {
-    return read_access(from, where.bucket).map([&](const access& how) { return client{how, where, options}; });
+    return read_access(from, where.bucket).transform([&](const access& how) { return client{how, where, options}; });
   });
 }
 
@@ -70,11 +70,11 @@ client::refusal client::refusal_of(const answer& got, const credentials& used) c
   return {{ec::io, said}, is_transient};
 }
 
-tl::expected<client::answer, client::refusal> client::attempt(const request& what, const std::string& body_sha256) {
+std::expected<client::answer, client::refusal> client::attempt(const request& what, const std::string& body_sha256) {
   constexpr std::size_t error_bytes_max = 64 << 10;
   const auto as = access_.current_credentials();
   if (!as) // the file may be in the middle of being rewritten
-    return tl::make_unexpected(refusal{as.error(), true});
+    return std::unexpected(refusal{as.error(), true});
   const auto host = access_.virtual_hosted ? where_.bucket + "." + access_.host : access_.host;
   auto path = access_.virtual_hosted ? std::string{} : "/" + where_.bucket;
   if (what.name || path.empty())
@@ -88,7 +88,7 @@ tl::expected<client::answer, client::refusal> client::attempt(const request& wha
       transport_.exchange({what.method, url, sign(std::move(plain), *as, access_.region, system_clock().wall()),
                            what.body, std::max(what.answer_bytes_max, error_bytes_max), options_.stall_timeout});
   if (!response)
-    return tl::make_unexpected(refusal{response.error(), response.error().code == ec::io});
+    return std::unexpected(refusal{response.error(), response.error().code == ec::io});
   answer got{std::move(*response)};
   if (got.date)
     skew_ = std::chrono::seconds{static_cast<std::int64_t>(value(*got.date) - value(system_clock().wall())) / 1'000};
@@ -97,11 +97,11 @@ tl::expected<client::answer, client::refusal> client::attempt(const request& wha
   if (!is_content)
     got.xml = parse_xml(as_text(got.body)).value_or(xml_element{});
   if (!is_good || got.xml.name == "Error")
-    return tl::make_unexpected(refusal_of(got, *as));
+    return std::unexpected(refusal_of(got, *as));
   // Google Cloud Storage lists versions under the root element of an ordinary listing.
   const bool lists_generations = what.query.contains("versions") && got.xml.name == "ListBucketResult";
   if (!what.xml_root.empty() && got.xml.name != what.xml_root && !lists_generations)
-    return tl::make_unexpected(refusal{{ec::io, "the answer is incomplete, or is not from an S3 server"}, true});
+    return std::unexpected(refusal{{ec::io, "the answer is incomplete, or is not from an S3 server"}, true});
   return got;
 }
 

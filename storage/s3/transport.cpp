@@ -51,7 +51,7 @@ std::string header_of(CURL* handle, const char* name) {
   return curl_easy_header(handle, name, 0, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value : "";
 }
 
-tl::unexpected<error> failure_of(CURLcode code) {
+std::unexpected<error> failure_of(CURLcode code) {
   switch (code) {
     case CURLE_ABORTED_BY_CALLBACK: return fail(ec::io, "the request timed out");
     case CURLE_WRITE_ERROR: return fail(ec::too_large, "the answer is larger than expected");

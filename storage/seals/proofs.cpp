@@ -26,27 +26,27 @@ std::optional<std::uint32_t> find_leaf(const read_txn& txn, const permalink& who
 
 } // namespace
 
-tl::expected<seal, proof_problem> find_seal(const read_txn& txn, stored_tree& tree, const permalink& who, const seal_request& request) {
+std::expected<seal, proof_problem> find_seal(const read_txn& txn, stored_tree& tree, const permalink& who, const seal_request& request) {
   if (request.index > read_applied(txn).index)
-    return tl::make_unexpected(proof_problem::behind);
+    return std::unexpected(proof_problem::behind);
   if (value(request.index) == 0 ? has_pruned(txn) : is_pruned(txn, request.index))  // receipts name 0 for what is pruned
-    return tl::make_unexpected(proof_problem::pruned);
+    return std::unexpected(proof_problem::pruned);
   const auto leaf = value(request.index) > 0 ? find_leaf(txn, who, request) : std::nullopt;
   if (!leaf)
-    return tl::make_unexpected(proof_problem::not_found);
+    return std::unexpected(proof_problem::not_found);
   if (auto made = make_seal(txn, tree, request.index, *leaf))
     return std::move(*made);
-  return tl::make_unexpected(proof_problem::not_sealed);
+  return std::unexpected(proof_problem::not_sealed);
 }
 
-tl::expected<consistency_proof, proof_problem> find_consistency_proof(const read_txn& txn, stored_tree& tree, const consistency_request& request) {
+std::expected<consistency_proof, proof_problem> find_consistency_proof(const read_txn& txn, stored_tree& tree, const consistency_request& request) {
   const auto newest = find_tree_head(txn);
   if (!newest)
-    return tl::make_unexpected(proof_problem::not_sealed);
+    return std::unexpected(proof_problem::not_sealed);
   if (newest->size < request.old_size)
-    return tl::make_unexpected(proof_problem::behind);
+    return std::unexpected(proof_problem::behind);
   if (!has_root(txn, request.old_size))
-    return tl::make_unexpected(proof_problem::pruned);
+    return std::unexpected(proof_problem::pruned);
   consistency_proof out{request.old_size, {}, *newest, find_claim(txn, newest->key)};
   if (request.old_size > 0)
     out.path = tree.consistency_path(txn, request.old_size, newest->size);

@@ -6,13 +6,13 @@
 #include "messages/proofs.hpp"
 #include "storage/seals/stored_tree.hpp"
 
-#include <tl/expected.hpp>
+#include <expected>
 
 namespace signet::storage {
 
 /// For its author and its recipient. Who is neither gets the answer, and costs the work, of a message that is not there.
-tl::expected<seal, proof_problem> find_seal(const read_txn& txn, stored_tree& tree, const permalink& who, const seal_request& request);
+std::expected<seal, proof_problem> find_seal(const read_txn& txn, stored_tree& tree, const permalink& who, const seal_request& request);
 
-tl::expected<consistency_proof, proof_problem> find_consistency_proof(const read_txn& txn, stored_tree& tree, const consistency_request& request);
+std::expected<consistency_proof, proof_problem> find_consistency_proof(const read_txn& txn, stored_tree& tree, const consistency_request& request);
 
 } // namespace signet::storage

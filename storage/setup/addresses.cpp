@@ -30,7 +30,7 @@ bool read_number(std::string_view text, Number& out) {
   return problem == std::errc{} && end == text.data() + text.size();
 }
 
-tl::unexpected<error> badly_written(std::string_view text, const std::string& why) {
+std::unexpected<error> badly_written(std::string_view text, const std::string& why) {
   return fail(ec::configuration, "\"" + std::string(text) + "\" " + why);
 }
 

@@ -53,21 +53,21 @@ status keep_cluster_secret(const key_folder& folder, const root_secret& secret) 
     return saved;
   auto standing = load_cluster_secret(folder);
   if (!standing)
-    return tl::make_unexpected(standing.error());
+    return std::unexpected(standing.error());
   return same(*standing, secret) ? status{} : saved;
 }
 
 result<root_secret> load_or_make_cluster_secret(const key_folder& folder, random_source& random) {
   if (auto made = make_directory(folder.path); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   if (auto seed = signing_key::load_or_make(folder.path / secret_file, random, folder.encrypted_by.get()); !seed)
-    return tl::make_unexpected(seed.error());
+    return std::unexpected(seed.error());
   return load_cluster_secret(folder);
 }
 
 result<bot_keys> derive_bot_keys(const root_secret& secret, std::string_view bot_name) {
   if (auto good = check_name(bot_name); !good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   return bot_keys{secret.derive(purpose_update, bot_name), secret.derive(purpose_sign, bot_name)};
 }
 
@@ -77,7 +77,7 @@ result<identity_version> first_bot_identity(const bot_keys& keys, std::string_vi
 
 result<data_key> find_settings_key(const key_folder& folder, std::string_view bot_name) {
   constexpr std::uint8_t purpose_settings = 16;
-  return load_cluster_secret(folder).map([&](const root_secret& secret) {
+  return load_cluster_secret(folder).transform([&](const root_secret& secret) {
     std::optional<data_key> out;
     secret.derive(purpose_settings, bot_name).lend_seed([&](auto seed) { out = data_key::from_bytes(seed); });
     return std::move(*out);
@@ -92,13 +92,13 @@ signing_key derive_push_seed(const root_secret& secret, std::string_view name) {
 result<bot_identity> find_bot_identity(const key_folder& folder, std::string_view bot_name) {
   auto secret = load_cluster_secret(folder);
   if (!secret)
-    return tl::make_unexpected(secret.error());
+    return std::unexpected(secret.error());
   auto keys = derive_bot_keys(*secret, bot_name);
   if (!keys)
-    return tl::make_unexpected(keys.error());
+    return std::unexpected(keys.error());
   auto first = first_bot_identity(*keys, bot_name);
   if (!first)
-    return tl::make_unexpected(first.error());
+    return std::unexpected(first.error());
   const auto who = first->permalink();
   return bot_identity{who, std::move(*keys), std::move(*first)};
 }

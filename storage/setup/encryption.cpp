@@ -44,7 +44,7 @@ fs::path lock_of(const fs::path& data) {
 status hand_lock_to_stores_aside(const fs::path& data) {
   const auto lock = read_secret_file(own_lock_of(data), lock_bytes_max);
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   std::error_code failed;
   for (fs::directory_iterator each{data, failed}, end; !failed && each != end; each.increment(failed)) {
     if (!was_set_aside(each->path()) || is_surely(false, each->path()) || fs::exists(own_lock_of(each->path())))
@@ -62,10 +62,10 @@ shared_key share(data_key key) { return std::make_shared<const data_key>(std::mo
 status write_lock(const fs::path& data, const data_key& key, const operator_key& with, standing_file other) {
   const auto lock = with.lock(key, system_random());
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   // Nothing is encrypted with a key that cannot be had back.
   if (const auto again = with.unlock(*lock); !again)
-    return tl::make_unexpected(again.error());
+    return std::unexpected(again.error());
   return write_secret_file(own_lock_of(data), as_bytes(*lock + "\n"), other);
 }
 
@@ -77,7 +77,7 @@ status encrypt_seeds(const fs::path& keys, const data_key& with) {
     if (!clear && (clear.error().code == ec::not_found || signing_key::load(keys / seed, &with)))
       continue;
     if (!clear)
-      return tl::make_unexpected(clear.error());
+      return std::unexpected(clear.error());
     if (auto saved = clear->save(keys / seed, &with, standing_file::is_replaced); !saved)
       return saved;
     SIGNET_FAILPOINT("seed_encrypted");
@@ -91,7 +91,7 @@ status decrypt_seeds(const fs::path& keys, const data_key& with) {
     if (!key && key.error().code == ec::not_found)
       continue;
     if (!key)
-      return tl::make_unexpected(key.error());
+      return std::unexpected(key.error());
     if (auto saved = key->save(keys / seed, nullptr, standing_file::is_replaced); !saved)
       return saved;
     SIGNET_FAILPOINT("seed_decrypted");
@@ -123,7 +123,7 @@ result<shared_key> open_data_key(const fs::path& data, const operator_key& with)
   const auto file = lock_of(data);
   const auto text = read_secret_file(file, lock_bytes_max);
   if (!text)
-    return tl::make_unexpected(text.error());
+    return std::unexpected(text.error());
   auto key = with.unlock(as_text(text->view()).substr(0, as_text(text->view()).find('\n')));
   if (!key)
     return fail(key.error(), file.string() + ": " + key.error().context);
@@ -140,15 +140,15 @@ result<shared_key> open_or_make_data_key(const fs::path& data, const operator_ke
                                        "--data " + data.string() + " --key-file FILE; or remove storage.key_file from the configuration");
     for (const auto& directory : {data, data / "keys"})
       if (auto made = make_private_directory(directory); !made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
     const auto made = write_lock(data, data_key::generate(system_random()), with, standing_file::stays);
     if (!made && made.error().code != ec::already_exists)  // another process was faster
-      return tl::make_unexpected(made.error());
+      return std::unexpected(made.error());
   }
   auto key = open_data_key(data, with);
   if (key)
     if (auto encrypted = encrypt_seeds(data / "keys", **key); !encrypted)  // that somebody has put there
-      return tl::make_unexpected(encrypted.error());
+      return std::unexpected(encrypted.error());
   return key;
 }
 
@@ -160,11 +160,11 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
     return fail(ec::not_found, data.string() + " contains no store; a new one is encrypted when storage.key_file is set");
   const auto encrypted = storage::environment::encrypted(data);
   if (!encrypted)
-    return tl::make_unexpected(encrypted.error());
+    return std::unexpected(encrypted.error());
   const bool begun = holds_data_key(data);
   auto key = begun ? open_data_key(data, with) : result<shared_key>{share(data_key::generate(system_random()))};
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   if (*encrypted) {
     // Decrypting it may have been killed, or somebody has put seeds there: nothing stays in the clear.
     if (const auto held = storage::environment::open({.directory = data, .encrypted_by = *key}, storage::all_tables())) {
@@ -183,7 +183,7 @@ status encrypt_data(const encryption_options& options, const operator_key& with)
                                        return made;
                                    const auto stands = open_data_key(data, with);
                                    if (!stands)
-                                     return tl::make_unexpected(stands.error());
+                                     return std::unexpected(stands.error());
                                    if (!std::ranges::equal((*stands)->raw(), (*key)->raw()))
                                      return fail(ec::configuration, "another command has encrypted " + data.string() + " in the meantime; repeat the command");
                                    SIGNET_FAILPOINT("data_key_made");
@@ -199,10 +199,10 @@ status decrypt_data(const encryption_options& options, const operator_key& with)
     return fail(ec::not_found, data.string() + " is not encrypted");
   const auto encrypted = storage::environment::encrypted(data);
   if (!encrypted)
-    return tl::make_unexpected(encrypted.error());
+    return std::unexpected(encrypted.error());
   const auto key = open_data_key(data, with);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   return storage::rewrite_store({.data = data, .from = *encrypted ? *key : nullptr, .to = nullptr,
                                  .progress = options.progress, .after_swap = [&]() -> status {
                                    if (auto decrypted = decrypt_seeds(data / "keys", **key); !decrypted)
@@ -220,7 +220,7 @@ status change_lock(const fs::path& data, const operator_key& from, const operato
     return may;
   const auto key = open_data_key(data, from);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   SIGNET_FAILPOINT("lock_before_change");
   auto changed = write_lock(data, **key, to, standing_file::is_replaced);
   SIGNET_FAILPOINT("lock_after_change");

@@ -46,13 +46,13 @@ result<cluster_id> found_store(const node_settings& settings, const std::vector<
   // a node that lost its disk gets back the one that stands.
   if (self == raft::server_id{1})
     if (auto secret = load_or_make_cluster_secret(settings.keys(), system_random()); !secret)
-      return tl::make_unexpected(secret.error());
+      return std::unexpected(secret.error());
   for (const auto& founder : founders)
     what.members.push_back({raft::server_id{what.members.size() + 1}, founder.name, raft::member_role::voter});
   if (auto founded = storage::replica_store::found(how, what); !founded)
-    return tl::make_unexpected(founded.error());
+    return std::unexpected(founded.error());
   if (auto marked = remember_founding(settings, what.cluster); !marked)
-    return tl::make_unexpected(marked.error());
+    return std::unexpected(marked.error());
   return what.cluster;
 }
 
@@ -105,7 +105,7 @@ storage::replica_options replica_options_from(const node_settings& settings) {
 result<signing_key> load_node_key(const node_settings& settings, bool founding) {
   const auto keys = settings.keys();
   if (auto made = make_private_directory(keys.path); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   if (founding)
     return keys.load_or_make("node.seed");
   auto key = keys.load("node.seed");
@@ -160,18 +160,18 @@ status remember_founding(const node_settings& settings, const cluster_id& cluste
 result<initialised> init_node(const node_settings& settings) {
   // 1. keys
   if (auto made = make_private_directory(settings.data); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   auto standing = storage::replica_store::founded(settings.data, settings.encrypted_by);
   if (!standing)
-    return tl::make_unexpected(standing.error());
+    return std::unexpected(standing.error());
   auto node_key = load_node_key(settings, !*standing);
   if (!node_key)
-    return tl::make_unexpected(node_key.error());
+    return std::unexpected(node_key.error());
   if (auto link_key = settings.keys().load_or_make("link.seed"); !link_key)
-    return tl::make_unexpected(link_key.error());
+    return std::unexpected(link_key.error());
   auto link_key = load_link_key(settings);
   if (!link_key)
-    return tl::make_unexpected(link_key.error());
+    return std::unexpected(link_key.error());
   initialised out;
   out.node_key = node_key->public_half();
   out.link_key = link_key->public_half();
@@ -223,9 +223,9 @@ result<initialised> init_node(const node_settings& settings) {
       return out;
     if (joins) {
       if (auto made = storage::replica_store::make_blank(replica_options_from(settings), *out.cluster); !made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
       if (auto marked = remember_founding(settings, *out.cluster); !marked)
-        return tl::make_unexpected(marked.error());
+        return std::unexpected(marked.error());
       out.joining = true;
       return out;
     }
@@ -234,7 +234,7 @@ result<initialised> init_node(const node_settings& settings) {
   // 3. the store
   auto founded = found_store(settings, founders, founder_id(settings));
   if (!founded)
-    return tl::make_unexpected(founded.error());
+    return std::unexpected(founded.error());
   out.founded = true;
   if (settings.cluster.empty())
     out.lines.insert(out.lines.begin(), {"[cluster]", "id = \"" + founded->hex() + "\""});
@@ -254,19 +254,19 @@ status may_recover(const node_settings& settings) {
 
 result<recovered> recover_node(const node_settings& settings) {
   if (auto may = may_recover(settings); !may)
-    return tl::make_unexpected(may.error());
+    return std::unexpected(may.error());
   const auto* own = settings.own();
   const auto cluster = cluster_id::parse(settings.cluster);
   if (auto made = make_private_directory(settings.data); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   if (auto made = make_private_directory(settings.keys().path); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   auto node_key = settings.keys().load_or_make("node.seed");
   if (!node_key)
-    return tl::make_unexpected(node_key.error());
+    return std::unexpected(node_key.error());
   auto link_key = settings.keys().load_or_make("link.seed");
   if (!link_key)
-    return tl::make_unexpected(link_key.error());
+    return std::unexpected(link_key.error());
   recovered out;
   out.node_key = node_key->public_half();
   out.link_key = link_key->public_half();
@@ -276,13 +276,13 @@ result<recovered> recover_node(const node_settings& settings) {
   if (storage::replica_store::present(settings.data)) {
     const auto folder = "set-aside-" + std::to_string(value(system_clock().wall()));
     if (auto moved = storage::environment::set_aside(settings.data, folder); !moved)
-      return tl::make_unexpected(moved.error());
+      return std::unexpected(moved.error());
     out.aside = settings.data / folder;
   }
   if (auto made = storage::replica_store::make_blank(replica_options_from(settings), *cluster); !made)
     return fail(made.error(), made.error().context + (out.aside ? "; the old store is in " + out.aside->string() : "") + "; run this command again");
   if (auto marked = remember_founding(settings, *cluster); !marked)
-    return tl::make_unexpected(marked.error());
+    return std::unexpected(marked.error());
   return out;
 }
 
@@ -291,7 +291,7 @@ status check_restored(const node_settings& settings) {
     return {};
   const auto alone = storage::restored_alone(settings.data, settings.encrypted_by);
   if (!alone)
-    return tl::make_unexpected(alone.error());
+    return std::unexpected(alone.error());
   if (!*alone)
     return {};
   return fail(ec::configuration,
@@ -308,7 +308,7 @@ result<std::vector<std::string>> grow_node(const node_settings& settings) {
     if (!each.link.empty())
       voters.push_back(each.name);
   if (auto grown = storage::grow(replica_options_from(settings), voters); !grown)
-    return tl::make_unexpected(grown.error());
+    return std::unexpected(grown.error());
   return voters;
 }
 

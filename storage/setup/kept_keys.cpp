@@ -17,7 +17,7 @@ result<secret_bytes> gather_keys(const key_folder& keys) {
     if (!key && key.error().code == ec::not_found)
       continue;
     if (!key)
-      return tl::make_unexpected(key.error());
+      return std::unexpected(key.error());
     all.span()[size] = static_cast<std::uint8_t>(which + 1);
     key->lend_seed([&](auto seed) { std::copy(seed.begin(), seed.end(), all.span().subspan(size + 1).begin()); });
     size += key_bytes;

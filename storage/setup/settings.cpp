@@ -671,7 +671,7 @@ result<std::string> read_settings_text(const std::filesystem::path& file) {
   text.resize(static_cast<std::size_t>(in.read(text.data(), file_bytes_max).gcount()));
   if (!in.eof())
     return fail(ec::configuration, file.string() + " cannot be read to its end, or has more than 1 MiB; specify a cluster.conf file");
-  return read_utf8_text(as_bytes(text), file.string()).map(with_unix_line_ends);
+  return read_utf8_text(as_bytes(text), file.string()).transform(with_unix_line_ends);
 }
 
 status apply_environment(node_settings& settings, const std::map<std::string, std::string>& environment) {

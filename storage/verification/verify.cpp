@@ -99,14 +99,14 @@ public:
     auto opened = environment::open(how, all_tables());
     if (!opened) {
       if (const auto code = opened.error().code; code == ec::not_found || code == ec::locked || code == ec::configuration)
-        return tl::make_unexpected(opened.error());
+        return std::unexpected(opened.error());
       note(verify_level::needs_resync, "structure", {}, {}, render(opened.error()));
       return report_;
     }
     size_bytes_ = (*opened)->measure().map_used_bytes;
     auto txn = (*opened)->read();
     if (auto readable = check_local_rows(txn); !readable)
-      return tl::make_unexpected(readable.error());
+      return std::unexpected(readable.error());
     walk_log(txn);
     check_heads(txn);
     const auto applied = find_applied(txn);
@@ -116,7 +116,7 @@ public:
            "the log ends at " + to_string(report_.head) + ", but entry " + to_string(applied.index) +
              " is applied: records are missing at its end");
     if (auto replayed = replay_and_compare(txn, applied.index); !replayed)
-      return tl::make_unexpected(replayed.error());
+      return std::unexpected(replayed.error());
     if (pruned_head_ && report_.level == verify_level::clean)
       return fail(ec::not_found, "the store is intact, but the head at " + to_string(*pruned_head_) + " was not compared: that record "
           "is pruned. Next: specify a newer one, or the last tree head of a day, or check it against an archive");
@@ -409,7 +409,7 @@ private:
       how.encrypted_by = options_.encrypted_by;
       auto opened = environment::open(how, all_tables());
       if (!opened)
-        return tl::make_unexpected(opened.error());
+        return std::unexpected(opened.error());
       fresh = std::move(*opened);
       try {
         if (!replay(txn, *fresh, applied))
@@ -669,10 +669,10 @@ std::string_view name(verify_level level) {
 result<verify_report> verify_here(const fs::path& data, const verify_options& options) {
   auto lock = lock_out_writers(data);
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   auto scratch = temporary_directory::make(options.scratch);
   if (!scratch)
-    return tl::make_unexpected(scratch.error());
+    return std::unexpected(scratch.error());
   std::vector<verify_finding> findings;
   collecting out{options, findings};
   auto report = verification{data, scratch->path(), options, out}.run();
@@ -684,10 +684,10 @@ result<verify_report> verify_here(const fs::path& data, const verify_options& op
 result<verify_report> verify(const fs::path& data, const verify_options& options) {
   auto lock = lock_out_writers(data);
   if (!lock)
-    return tl::make_unexpected(lock.error());
+    return std::unexpected(lock.error());
   auto scratch = temporary_directory::make(options.scratch);
   if (!scratch)
-    return tl::make_unexpected(scratch.error());
+    return std::unexpected(scratch.error());
   int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0)
     return fail(ec::io, system_error("make a pipe"));
@@ -724,7 +724,7 @@ result<verify_report> verify(const fs::path& data, const verify_options& options
   while (::waitpid(child, &ended, 0) < 0 && errno == EINTR) {
   }
   if (hears.failed)
-    return tl::make_unexpected(*hears.failed);
+    return std::unexpected(*hears.failed);
   if (!hears.finished) {
     std::string what = stalled ? "the reader hung and was killed"
                        : WIFSIGNALED(ended)

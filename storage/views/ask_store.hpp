@@ -14,9 +14,9 @@ auto ask_store(const std::filesystem::path& data, const std::shared_ptr<const da
       .and_then([&] {
         return environment::open({.directory = data, .read_only = true, .encrypted_by = encrypted_by}, all_tables());
       })
-      .map([&](const auto& store) { return ask(store->read()); });
+      .transform([&](const auto& store) { return ask(store->read()); });
 } catch (const storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 } // namespace signet::storage

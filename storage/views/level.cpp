@@ -39,7 +39,7 @@ status check_readable(bytes_view entry, std::uint32_t level) {
   const aligned_bytes copy{entry};
   const auto content = read_entry(copy.view());
   if (!content && content.error().code == ec::wrong_format)
-    return tl::make_unexpected(content.error());
+    return std::unexpected(content.error());
   if (const auto* raised = content ? std::get_if<level_content>(&content->what) : nullptr;
       raised != nullptr && raised->level > level)
     return fail(ec::wrong_format,

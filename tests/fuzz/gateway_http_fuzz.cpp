@@ -55,7 +55,7 @@ result<std::string> read_whole_body(http_connection& connection) {
   for (std::string out;;) {
     const auto part = connection.read_body();
     if (!part || part->empty())
-      return part.map([&](bytes_view) { return out; });
+      return part.transform([&](bytes_view) { return out; });
     out += as_text(*part);
   }
 }

@@ -20,8 +20,8 @@ class Cache(unittest.TestCase):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.runs = self.work / "runs"
         self.runs.write_text("")
-        wrapper = self.work / "clang-tidy"
-        real = shutil.which("clang-tidy")
+        wrapper = self.work / "clang-tidy-22"
+        real = shutil.which("clang-tidy-22")
         wrapper.write_text(f'#!/bin/sh\n[ "$1" = --version ] || echo >>{self.runs}\nexec {real} "$@"\n')
         wrapper.chmod(0o755)
 
@@ -50,6 +50,6 @@ class Cache(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not shutil.which("clang-tidy"):
+    if not shutil.which("clang-tidy-22"):
         sys.exit(SKIPPED)
     unittest.main()

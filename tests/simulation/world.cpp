@@ -183,7 +183,7 @@ std::optional<std::size_t> world::find_leader() const {
 void world::ask(std::size_t number, const request& what, on_answer then) {
   auto& x = nodes_[number];
   auto refused = [&](error why) {
-    at(now_ + ms, [=, then = std::move(then)] { then(number, tl::make_unexpected(why)); });
+    at(now_ + ms, [=, then = std::move(then)] { then(number, std::unexpected(why)); });
   };
   if (!x.software)
     return refused({ec::io, "not reachable"});

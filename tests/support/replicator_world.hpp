@@ -226,7 +226,7 @@ public:
   status order(const member_order& what, std::uint64_t ms_max = 30'000) {
     auto begun = nodes.at(wait_for_leader()).running->order(what, steady_ms{now});
     if (!begun)
-      return tl::make_unexpected(begun.error());
+      return std::unexpected(begun.error());
     auto before = changes.size();
     if (!run_until([&] { return changes.size() > before; }, ms_max))
       return fail(ec::internal, "the order has not ended");

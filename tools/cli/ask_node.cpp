@@ -36,7 +36,7 @@ result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_vi
   const auto ask = [&] { return ask_admin(socket, std::string{path}, body); };
   const auto answer = then == without_leader::retry ? repeat_without_leader(ask) : ask();
   if (!answer)
-    return tl::make_unexpected(answer.error());
+    return std::unexpected(answer.error());
   auto said = parse_json(*answer);
   if (said.is_discarded())
     return fail(ec::malformed, "the node's answer is not valid JSON");
@@ -51,7 +51,7 @@ result<log_index> ask_commit_index(const std::string& data) {
   return repeat_without_leader([&]() -> result<log_index> {
     const auto cluster = ask_node(data, admin::cluster::show, {}, without_leader::fail);
     if (cluster && cluster->removed)
-      return tl::make_unexpected(admin::cluster::removed_node_error());
+      return std::unexpected(admin::cluster::removed_node_error());
     if (cluster && has_quorum(*cluster))
       return log_index{cluster->committed_index};
     return fail(ec::not_leader, "this node may lack acknowledged messages, because it cannot reach a quorum" +

@@ -24,7 +24,7 @@ result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_vi
 template <class Answer>
 result<node_answer<Answer>> read_answer(result<nlohmann::json> said) {
   if (!said)
-    return tl::make_unexpected(said.error());
+    return std::unexpected(said.error());
   return node_answer<Answer>{read_json<Answer>(*said), std::move(*said)};
 }
 

@@ -27,7 +27,7 @@ result<invitation_link> parse_invitation(std::string text) {
 status follow_invitation(std::string& invitation, common_flags& common, bool node_named) {
   const auto link = parse_invitation(invitation);
   if (!link)
-    return tl::make_unexpected(link.error());
+    return std::unexpected(link.error());
   invitation = link->word;
   if (link->url.empty())
     return {};

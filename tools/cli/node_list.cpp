@@ -41,7 +41,7 @@ result<std::unique_ptr<client>> connect_to_any(const home& where, const own_iden
   // A mistyped URL must be reported now, and not when the other nodes have failed.
   for (const auto& url : node_urls(common))
     if (const auto parsed = parse_node_url(url); !parsed)
-      return tl::make_unexpected(parsed.error());
+      return std::unexpected(parsed.error());
   return failover_connection{where, who, node_urls(common), options, warn}.connect_any();
 }
 

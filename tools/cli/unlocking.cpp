@@ -31,7 +31,7 @@ result<secret_bytes> read_key_input(int from, const std::string& name) {
   for (bool goes_on = true; goes_on;) {
     const auto more = read_into(from, name, input.span().subspan(size, is_typed ? 1 : std::dynamic_extent));
     if (!more)
-      return tl::make_unexpected(more.error());
+      return std::unexpected(more.error());
     size += *more;
     goes_on = is_typed && *more > 0 && size < input.view().size() && input.view()[size - 1] != '\n';
   }
@@ -77,11 +77,11 @@ result<operator_key> read_operator_key(const std::string& file, const std::strin
         "--key-file - to be prompted");
   auto line = file == "-" ? ask_on_terminal(what) : read_from(file);
   if (!line)
-    return tl::make_unexpected(line.error());
+    return std::unexpected(line.error());
   if (file == "-" && fresh) {
     const auto again = ask_on_terminal(what + ", again");
     if (!again)
-      return tl::make_unexpected(again.error());
+      return std::unexpected(again.error());
     if (!std::ranges::equal(line->view(), again->view()))
       return fail(ec::configuration, "the passphrases do not match; try again");
   }
@@ -91,7 +91,7 @@ result<operator_key> read_operator_key(const std::string& file, const std::strin
   auto key = operator_key_in(line->view(), file == "-" ? "the typed passphrase" : file, warn_once);
   if (!key)
     return fail(ec::configuration, key.error().context);
-  return (fresh ? key->check_can_lock() : status{}).map([&] { return std::move(*key); });
+  return (fresh ? key->check_can_lock() : status{}).transform([&] { return std::move(*key); });
 }
 
 result<unlocked_data> unlock_data(const std::filesystem::path& data, const common_flags& flags) {
@@ -102,9 +102,9 @@ result<unlocked_data> unlock_data(const std::filesystem::path& data, const commo
     return fail(ec::configuration, data.string() + " is encrypted. Next: give the file that storage.key_file names in cluster.conf with "
         "--key-file FILE (- prompts for a passphrase)");
   auto with = read_operator_key(file, "passphrase of " + data.string());
-  auto key = with ? open_data_key(data, *with) : tl::make_unexpected(with.error());
+  auto key = with ? open_data_key(data, *with) : std::unexpected(with.error());
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   return unlocked_data{std::move(*key), std::move(*with)};
 }
 
@@ -116,9 +116,9 @@ status unlock_node(node_settings& settings, bool recovers) {
                                              "SIGNET_STORAGE_KEY_FILE, to the file that opens it")
                  : status{};
   const auto with = read_operator_key(file, "passphrase of " + settings.data.string(), !holds);
-  auto key = with ? open_or_make_data_key(settings.data, *with, recovers) : tl::make_unexpected(with.error());
+  auto key = with ? open_or_make_data_key(settings.data, *with, recovers) : std::unexpected(with.error());
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   settings.encrypted_by = std::move(*key);
   return {};
 }
@@ -126,7 +126,7 @@ status unlock_node(node_settings& settings, bool recovers) {
 result<std::unique_ptr<storage::environment>> open_store(const std::filesystem::path& data, const common_flags& flags) {
   auto unlocked = unlock_data(data, flags);
   if (!unlocked)
-    return tl::make_unexpected(unlocked.error());
+    return std::unexpected(unlocked.error());
   auto store = storage::environment::open({.directory = data, .read_only = true, .encrypted_by = std::move(unlocked->key)}, storage::all_tables());
   if (store && !storage::await_acknowledged(**store, data))
     std::cerr << "signet: warning: the node has not applied the end of its log, so the newest entries may be missing\n";

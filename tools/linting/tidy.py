@@ -14,8 +14,9 @@ import shlex
 import subprocess
 import tempfile
 
+TOOL = "clang-tidy-22"
 FLAGS = [
-    "-std=c++20",
+    "-std=c++23",
     "-w",
     "-DSIGNET_TEST_HOOKS=1",
     '-DSIGNET_VERSION=""',
@@ -23,6 +24,7 @@ FLAGS = [
     "-DSPDLOG_COMPILED_LIB",
     "-DSPDLOG_FMT_EXTERNAL",
     "-I.",
+    "-Icmake/include",
     "-Ibots/sdk",
     "-Ibots/testing",
     "-Iclients/cpp",
@@ -65,7 +67,7 @@ def hash_of_file(path: str) -> str:
 
 @functools.cache
 def tool_version() -> str:
-    return subprocess.check_output(["clang-tidy", "--version"], text=True).partition("Host CPU")[0]
+    return subprocess.check_output([TOOL, "--version"], text=True).partition("Host CPU")[0]
 
 
 def flags_for(build: str) -> list[str]:
@@ -73,7 +75,9 @@ def flags_for(build: str) -> list[str]:
     build = os.path.relpath(build)
     schemas = sorted(pathlib.Path(build).glob("**/*.schemas"))
     generated = [f"-I{build}", f"-I{build}/schema", f"-I{build}/schema/bots/sdk"]
-    return [*FLAGS, *generated, *(f"-isystem{each}" for each in schemas)]
+    libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"], text=True)
+    standard_library = f"--gcc-install-dir={os.path.dirname(libgcc)}"
+    return [*FLAGS, standard_library, *generated, *(f"-isystem{each}" for each in schemas)]
 
 
 def record_for(sources: list[str], flags: list[str]) -> pathlib.Path:
@@ -100,7 +104,7 @@ def passes(sources: list[str], flags: list[str]) -> bool:
         unit.write_text("".join(f'#include "{source}"\n' for source in sources))
         began_ns = unit.stat().st_mtime_ns
         options = ["--quiet", "--config-file=.clang-tidy", "--header-filter=" + "|".join(sources)]
-        command = ["clang-tidy", *options, str(unit), "--", *flags, f"-Wp,-MD,{dependencies}"]
+        command = [TOOL, *options, str(unit), "--", *flags, f"-Wp,-MD,{dependencies}"]
         done = subprocess.run(command, capture_output=True, text=True)
         if done.returncode != 0:
             print(done.stdout + done.stderr, flush=True)

@@ -72,7 +72,7 @@ result<local_host> host_factory::try_start(log_index index, bool braked, host_li
   if (!release)
     return fail(ec::not_found, "its release is not in the log");
   if (release->program.is_zero())
-    return find_trusted_bot(services_, name_).map([&](const trusted_bot* program) {
+    return find_trusted_bot(services_, name_).transform([&](const trusted_bot* program) {
       return local_host{start_trusted_host(*program, std::move(listener)), files_directory_of(services_, name_)};
     });
   if (program_ != release->program) {
@@ -81,7 +81,7 @@ result<local_host> host_factory::try_start(log_index index, bool braked, host_li
       return fail(ec::not_found, "its program is not in the log");
     const auto held = hold_program_of(name_, *file);
     if (!held)
-      return tl::make_unexpected(held.error());
+      return std::unexpected(held.error());
     program_file_ = *held;
     program_ = release->program;
   }

@@ -69,7 +69,7 @@ status release_loader::load(const release_candidate& what, const program_source&
   }
   const auto test = find_or_start(services, what, source);
   if (!test)
-    return tl::make_unexpected(test.error());
+    return std::unexpected(test.error());
   const auto outcome = (*test)->outcome();
   if (outcome.wait_for(timeout) != std::future_status::ready)
     return fail(ec::behind, "the program of " + what.bot + " is still loading; repeat the request");
@@ -90,7 +90,7 @@ auto release_loader::find_or_start(const bot_services& services, const release_c
       return fail(ec::overloaded, "too many programs are being deployed through this node");
     const auto file = source().and_then([&](const bytes& program) { return hold_program_of(what.bot, program); });
     if (!file)
-      return tl::make_unexpected(file.error());
+      return std::unexpected(file.error());
     auto test = std::make_shared<trial>(describe_process(services, what.bot, what.manifest, *file));
     found = trials_.emplace(what, entry{std::move(test)}).first;
   }

@@ -19,7 +19,7 @@ constexpr std::string_view conversation_prefix = "user/";
 constexpr std::size_t quoted_name_bytes_max = 80;
 
 auto no_such_query(std::string why) {
-  return tl::make_unexpected(query_outcome{query_outcome::kind::unknown, std::move(why)});
+  return std::unexpected(query_outcome{query_outcome::kind::unknown, std::move(why)});
 }
 
 query_outcome query_failed(std::string why) { return {query_outcome::kind::failed, std::move(why)}; }
@@ -79,17 +79,16 @@ or_query_outcome<query_target> find_query_target(const storage::read_txn& txn, c
     return no_such_query("bot " + bot->name + " has no query \"" + clean(query.name, quoted_name_bytes_max) +
                          "\" for " + (is_conversation ? "conversations" : "the kind " + kind));
   if (const auto allowed = check_asker(txn, query, out.manifest); !allowed)
-    return tl::make_unexpected(query_outcome{allowed.error().code == ec::not_found ? query_outcome::kind::unknown
-                                                                                   : query_outcome::kind::denied,
-                                             allowed.error().context});
+    return std::unexpected(query_outcome{allowed.error().code == ec::not_found ? query_outcome::kind::unknown
+                                                                               : query_outcome::kind::denied,
+                                         allowed.error().context});
   return out;
 }
 
 or_query_outcome<bots::turn_request> make_query_request(const storage::read_txn& txn, const bot_query& query,
                                                         std::span<const bots::rows_wanted> reads) {
   if (query.text.size() > bots::mail_bytes_max)
-    return tl::make_unexpected(
-        query_failed("its text has more than " + std::to_string(bots::mail_bytes_max) + " bytes"));
+    return std::unexpected(query_failed("its text has more than " + std::to_string(bots::mail_bytes_max) + " bytes"));
   bots::turn_request out;
   out.bot = query.bot;
   out.user = id_of_actor(query.actor);
@@ -108,7 +107,7 @@ or_query_outcome<bots::turn_request> make_query_request(const storage::read_txn&
       return is_key_of_node(row.key) ? row.key < wanted.before : range.take(seen_row(std::move(row)));
     });
     if (auto excess = range.finish(out.rows))
-      return tl::make_unexpected(query_failed(std::move(*excess)));
+      return std::unexpected(query_failed(std::move(*excess)));
   }
   return out;
 }

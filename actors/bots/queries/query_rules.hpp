@@ -9,7 +9,7 @@
 namespace signet {
 
 template <class T>
-using or_query_outcome = tl::expected<T, query_outcome>;
+using or_query_outcome = std::expected<T, query_outcome>;
 
 /// The current release of the bot that a query names.
 struct query_target {

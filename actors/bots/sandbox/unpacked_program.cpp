@@ -118,7 +118,7 @@ result<std::unique_ptr<unpacked_program>> unpacked_program::unpack(const std::st
     return std::unique_ptr<unpacked_program>{};
   const auto entries = read_held_archive(program);
   if (!entries)
-    return tl::make_unexpected(entries.error());
+    return std::unexpected(entries.error());
   const auto place = choose_unpacking_place(*entries, memory_only);
   if (!place && memory_only)
     return fail(ec::disk_full, "the store is encrypted, and no tmpfs has free space for the bot's directory; enlarge "
@@ -129,7 +129,7 @@ result<std::unique_ptr<unpacked_program>> unpacked_program::unpack(const std::st
   const bool own_user = ::geteuid() == 0;
   const auto user = own_user ? sandbox_user(bot) : ::geteuid();
   if (!user)
-    return tl::make_unexpected(user.error());
+    return std::unexpected(user.error());
 
   auto path = (*place / unpacked_prefix).string().append(unpacked_suffix);
   if (::mkdtemp(path.data()) == nullptr)
@@ -141,7 +141,7 @@ result<std::unique_ptr<unpacked_program>> unpacked_program::unpack(const std::st
     return io_failure("preparing " + path);
   for (const auto& [name, entry] : *entries)
     if (auto created = create_archive_entry(root, name, entry); !created)
-      return tl::make_unexpected(created.error());
+      return std::unexpected(created.error());
   return copy;
 }
 

@@ -142,9 +142,8 @@ private:
 
   result<std::string> find_actor(const actor_request& request) {
     if (request.callback.empty())
-      return context_.reads.check_request(context_.standing.program, turn_.user, request.actor, request.type).map([&] {
-        return request.actor;
-      });
+      return context_.reads.check_request(context_.standing.program, turn_.user, request.actor, request.type)
+          .transform([&] { return request.actor; });
     const auto callback = parse_callback_token(request.callback);
     const auto timer = callback ? find_callback(*callback) : std::nullopt;
     const bool is_in_time = timer && context_.reads.arrival_of(turn_.cause) < timer->due;

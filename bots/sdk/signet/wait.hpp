@@ -31,7 +31,6 @@ struct step_options {
 };
 
 /// A step, a call, a signal or a sleep. co_await gives nothing, or throws call_failed.
-// Handles stay trivially copyable, because GCC 12 mishandles the destructors of temporaries in a co_await expression.
 class [[nodiscard]] wait_handle {
 public:
   bool await_ready() const;

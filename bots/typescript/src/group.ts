@@ -197,7 +197,7 @@ export class Group {
     due = Math.max(due, this.#nextDue)
     const first = this.#plan.mode === 'first' ? this.#plan.members.find((member) => member.due <= due) : undefined
     this.#winner ??= first
-    for (let member; (member = this.#byDeadline.at(-1)) && member.due <= due; )
+    for (let member; (member = this.#byDeadline.at(-1)) && member.due <= due;)
       this.#settle(member, member.mail ? { failure: late(member.subject) } : {})
     if (!this.#isComplete && this.#timeoutDue <= due) this.#interruption = late(this.#unfinishedSubject)
   }

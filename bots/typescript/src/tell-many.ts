@@ -45,7 +45,7 @@ async function* pagesOfTable(
   size: number,
   address: (key: Key) => Address
 ): AsyncGenerator<Address[]> {
-  for (let rows = await table.all(size); rows.length > 0; ) {
+  for (let rows = await table.all(size); rows.length > 0;) {
     yield rows.map(([key]) => address(key))
     const lastOfFull = rows[size - 1]
     rows = lastOfFull ? await table.after(lastOfFull[0], size) : []

@@ -61,7 +61,6 @@ function watch(owner: object, name: string, advice: string): () => void {
       return Reflect.construct(target, values, subclass)
     }
   })
-  // In Node.js 18, `performance.now` cannot be assigned.
   const set = (value: unknown) => void Object.defineProperty(owner, name, { value, writable: true, configurable: true })
   set(watched)
   return () => set(original)

@@ -60,7 +60,7 @@ test('a step is followed by its turn, whose result is that of a replay', async (
   const child = spawn(process.execPath, ['--input-type=module', '--eval', PROGRAM], { stdio: ['pipe', 'pipe', 2] })
   t.after(() => child.kill())
   const lines = createInterface({ input: child.stdout as NodeJS.ReadableStream })[Symbol.asyncIterator]()
-  const read = async (): Promise<TurnResult> => JSON.parse((await lines.next()).value)
+  const read = async (): Promise<TurnResult> => JSON.parse((await lines.next()).value ?? '')
   const config = { secret: 's', colour: 'red', 'signet:secrets': 'secret' }
   const ask = (request: Partial<TurnRequest>) => {
     child.stdin?.write(JSON.stringify({ config, ...request }) + '\n')

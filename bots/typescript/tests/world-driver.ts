@@ -57,7 +57,7 @@ const commands: Record<string, (...values: never[]) => unknown> = {
   replay: () => world.checkReplay()
 }
 
-for (let command; (command = await readLine<[string, ...never[]]>()); ) {
+for (let command; (command = await readLine<[string, ...never[]]>());) {
   const [verb, ...values] = command
   const obey = commands[verb]
   if (!obey) throw new Error(`unknown command ${verb}`)

@@ -1,5 +1,3 @@
-import { merged } from './values.js'
-
 /** @typedef {import('./message.js').Outgoing} Outgoing */
 
 /** Limits on the number and total size of messages kept after their outcome. The oldest are dropped first. */
@@ -72,8 +70,8 @@ export class Answered {
       Object.assign(changes, this.#drop([...this.#refused].filter(({ to, n }) => to === message.to && n <= message.n)))
     if (!error || !message.outcome) {
       /** @type {any} */
-      const kept = merged(rest, { outcome: error ? 'refused' : 'accepted', index: index ?? 0 })
-      this.#put(merged(kept, { id, askAt: 0 }))
+      const kept = { ...rest, outcome: error ? 'refused' : 'accepted', index: index ?? 0 }
+      this.#put({ ...kept, id, askAt: 0 })
       changes[`answered/${id}`] = kept
     }
     while (this.#messages.size > countMax || this.#characters > charactersMax) {

@@ -23,7 +23,7 @@ export function browserIndex(database, write, unlessLost) {
       const request = read().openCursor(IDBKeyRange.bound(keyOf(gt), keyOf(lt), true, true), reverse ? 'prev' : 'next')
       const keys = []
       const values = []
-      for (let cursor; keys.length < limit && (cursor = await unlessLost(settled(request))); ) {
+      for (let cursor; keys.length < limit && (cursor = await unlessLost(settled(request)));) {
         keys.push(cursor.key)
         values.push(cursor.value)
         if (keys.length < limit) cursor.continue()

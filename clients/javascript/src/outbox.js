@@ -4,7 +4,6 @@ import { base64, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
-import { merged } from './values.js'
 
 /** The shortest pause before a message leaves again. */
 const secondTryMs = 500
@@ -170,7 +169,7 @@ export class Outbox {
   /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
   add (message, isOfEarlierRun = false) {
     const id = String(++this.#lastId).padStart(15, '0')
-    this.#messages.set(id, merged(message, { id, notBefore: 0, isSecondTry: false, isOfEarlierRun }))
+    this.#messages.set(id, { ...message, id, notBefore: 0, isSecondTry: false, isOfEarlierRun })
     return { id, changes: { [`out/${id}`]: message } }
   }
 
@@ -246,7 +245,7 @@ export class Outbox {
     const object = group
       ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under })) }
       : { type: privateType, contentType: forDevice ? restrictedType : membership ?? (quiet && 'quiet'), body: box }
-    return makeBody({ object: merged(cargo, object), ...place })
+    return makeBody({ object: { ...cargo, ...object }, ...place })
   }
 
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
@@ -310,7 +309,7 @@ export class Outbox {
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
       changes[`out/${message.id}`] = null
-      Object.assign(changes, this.#answered.add(merged(message, { earlier: undefined, n, previous: hex(previous), link: hex(link) }), how))
+      Object.assign(changes, this.#answered.add({ ...message, earlier: undefined, n, previous: hex(previous), link: hex(link) }, how))
       if (message.outcome === 'refused' && !how.error) {
         untrue.push(new SignetError('untrue', `The message to ${message.to} was reported as refused, but the cluster has it as n = ${n}`,
           { to: message.to, tag: message.tag, link: hex(link) }))

@@ -34,7 +34,7 @@ function replyOf(answer, name) {
  */
 export async function runQuery(attachment, bot, name, { text = '', actor }) {
   const request = requestOf(bot, name, text, actor)
-  for (const until = performance.now() + repeatMsMax; ; ) {
+  for (const until = performance.now() + repeatMsMax; ;) {
     const connection = await attachment.attached()
     const answer = await connection.askUntil(until, 'query', request).catch((error) => error)
     if (!(answer instanceof SignetError)) return replyOf(answer, name)

@@ -3,7 +3,7 @@ import { SignetError } from './errors.js'
 import { ReceivedFile, readCard } from './files/received.js'
 import { Tree, fileType } from './files/tree.js'
 import { draftOf } from './message.js'
-import { attempt, merged, needsMessengerError, textOf, wrong } from './values.js'
+import { attempt, needsMessengerError, textOf, wrong } from './values.js'
 
 /**
  * @typedef {import('./message.js').Draft} Draft
@@ -44,8 +44,12 @@ export class Queue {
     if (group && !rosters) throw needsMessengerError()
     const recipient = group && rosters ? rosters.joined(group).bot : to
     /** @type {(body: unknown, more?: object) => Draft} */
-    const draft = (body, more) =>
-      merged(draftOf(recipient, body, { ...how, ...more }), { group, queueId, quiet: group ? 'author' : undefined })
+    const draft = (body, more) => ({
+      ...draftOf(recipient, body, { ...how, ...more }),
+      group,
+      queueId,
+      quiet: group ? 'author' : undefined
+    })
     const onStored = () => void attempt(() => how.onStored?.(queueId))
     const ofFile = { type: fileType, contentType: how.contentType ?? content?.type }
     if (Number.isInteger(content?.size) && content.slice)

@@ -189,7 +189,7 @@ export class Receiver {
         this.#wake = () => resolve(null)
       })
     this.isHolding = true
-    for (let attempts = 0; ; ) {
+    for (let attempts = 0; ;) {
       if (this.#parts.isClosing)
         throw new SignetError('closed', 'The message was not handled, and will be delivered again')
       if (!events.has('message')) {

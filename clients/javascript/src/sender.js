@@ -6,7 +6,7 @@ import { draftOf } from './message.js'
 import { Outbox, hasOldKeys, keysMsMax, mayHaveBeenSent } from './outbox.js'
 import { Prover } from './prover.js'
 import { isRepeatableNote } from './repeatable-notes.js'
-import { mayBeUnawaited, merged } from './values.js'
+import { mayBeUnawaited } from './values.js'
 
 /**
  * @typedef {import('./connection.js').Connection} Connection
@@ -113,7 +113,7 @@ export class Sender {
     if (this.#parts.closed) throw this.#parts.closed
     this.#outbox.check(draft)
     const { id, changes } = this.#outbox.add(
-      merged(draft, { privacy: draft.privacy ?? this.#parts.options.privacy, isOpen: true }),
+      { ...draft, privacy: draft.privacy ?? this.#parts.options.privacy, isOpen: true },
       isOfEarlierRun
     )
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
@@ -275,7 +275,7 @@ export class Sender {
     const { encryption, state } = this.#parts
     try {
       const how = needsKey ? encryption.choose(message) : {}
-      this.#outbox.check(merged(message, how))
+      this.#outbox.check({ ...message, ...how })
       this.#waitForGroupKey(message, how)
       state.set(this.#outbox.decide(message, how))
       if (message.sealed) message.sealed.at = Date.now()
@@ -362,7 +362,7 @@ export class Sender {
     clearTimeout(this.#wakeTimer)
     const began = Date.now()
     try {
-      for (let batch; (batch = await this.#next(connection)); ) {
+      for (let batch; (batch = await this.#next(connection));) {
         await this.#parts.state.save({}) // The state behind the batch must be durable before it is sent.
         const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
         const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(batch, receipt, Date.now())

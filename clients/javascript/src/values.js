@@ -18,14 +18,6 @@ export function bytesOf(text) {
   return out
 }
 
-/**
- * The same as `{ ...base, ...more }`, for code that runs for every message. In Node.js 20, a spread that is followed by new properties
- * creates new hidden classes each time, which is about twenty times slower. That concerns only the first spread of an object.
- * `Object.assign` would turn the larger messages into slow dictionaries.
- * @type {<A extends object, B extends object>(base: A, more: B) => Omit<A, keyof B> & B}
- */
-export const merged = (/** @type {any} */ base, /** @type {any} */ more) => ({ ...{}, ...base, ...more })
-
 export const textOf = (/** @type {Uint8Array} */ bytes) => decoder.decode(bytes)
 export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduce((sum, byte) => sum * 256 + byte, 0)
 /** A prefix of a hex key or link, long enough that nobody can forge another with the same prefix. */

@@ -33,7 +33,7 @@ test('no byte of a box or of a record can change', () => {
   const { record, seed, ...reader } = vectors.reader
   const [cluster, who] = [placeOf().clusterId, vectors.place.recipient]
   const changed = (text) =>
-    Array.from(unhex(text), (_, at) => unhex(text).map((byte, i) => (i === at ? byte ^ (1 << at % 8) : byte)))
+    Array.from(unhex(text), (_, at) => unhex(text).map((byte, i) => (i === at ? byte ^ (1 << (at % 8)) : byte)))
   assert.equal(hex(makeReader(keyPair(unhex(seed)), cluster, who, reader)), record)
   assert.equal(readReader(unhex(record), cluster, who).key, reader.key)
   assert.equal(

@@ -29,7 +29,7 @@ async function addAll(history, indexes) {
 
 async function indexesByPage(history, chat) {
   const messages = []
-  for (let page; (page = await history.page(chat, { before: messages[0], limit: 70 })).length > 0; )
+  for (let page; (page = await history.page(chat, { before: messages[0], limit: 70 })).length > 0;)
     messages.unshift(...page)
   return messages.map(({ index }) => index)
 }

@@ -142,7 +142,7 @@ const jobs = []
 for await (const line of createInterface(process.stdin)) jobs.push(JSON.parse(line))
 await Promise.all(
   Array.from({ length: atOnce }, async () => {
-    for (let job; (job = jobs.shift()); ) {
+    for (let job; (job = jobs.shift());) {
       const life = new Life(job.url)
       await life.live(job.cell[1] === 'prove').catch((error) => life.wrong.push(`ended: ${error.message}`))
       console.log(JSON.stringify({ cell: job.cell, wrong: life.wrong, errors: [...life.errors].filter(Boolean) }))

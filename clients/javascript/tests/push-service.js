@@ -48,7 +48,7 @@ export async function pushService(directory, port = 0, address = '127.0.0.1') {
     host: `${address}:${server.address().port}`,
     connections: 0,
     close() {
-      server.close() // In Node.js 18, this does not return the HTTPS server.
+      server.close()
       server.closeAllConnections()
     },
     /** Subscribes a client. `answers` are the statuses and headers for the next pushes. */

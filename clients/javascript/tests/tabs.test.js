@@ -213,7 +213,7 @@ test('reloads, new tabs, closed tabs and offline periods lose and duplicate noth
   for (const page of tabs) {
     const countLeft = () => page.evaluate(() => (window.unanswered ?? 0) + me.pending)
     t.diagnostic(`backlog: ${await countLeft()}`)
-    for (let left; (left = await countLeft()) > 0; )
+    for (let left; (left = await countLeft()) > 0;)
       await until(async () => (await countLeft()) !== left).catch(async () =>
         assert.fail(
           await page.evaluate(() =>

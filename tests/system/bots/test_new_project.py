@@ -92,7 +92,7 @@ class NewProject(unittest.TestCase):
         berry = f"YARN_NPM_REGISTRY_SERVER={url} YARN_UNSAFE_HTTP_WHITELIST=127.0.0.1 YARN_ENABLE_TELEMETRY=0"
         for name, install in (
             ("npm", f"npm install --registry {url}"),
-            ("pnpm", f"node {tools}/node_modules/pnpm/bin/pnpm.cjs install --registry {url}"),
+            ("pnpm", f"node {tools}/node_modules/pnpm/bin/pnpm.mjs install --registry {url}"),
             ("yarn1", f"node {tools}/node_modules/yarn/bin/yarn.js install --registry {url}"),
             ("yarn4", f"{berry} node {tools}/node_modules/@yarnpkg/cli-dist/bin/yarn.js install"),
         ):

@@ -42,7 +42,7 @@ class Package(unittest.TestCase):
     def test_a_component_that_does_not_exist_is_named(self):
         project = self.work / "wrong"
         project.mkdir()
-        (project / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(Wrong CXX)\n"
+        (project / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(Wrong CXX)\n"
                                                 "find_package(Signet REQUIRED COMPONENTS bots)\n")
         done = subprocess.run(["cmake", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}"],
                               capture_output=True, text=True)

@@ -63,7 +63,7 @@ class Package(unittest.TestCase):
 
         def configure(components: str) -> None:
             (project / "CMakeLists.txt").write_text(
-                f"cmake_minimum_required(VERSION 3.25)\nproject(Some CXX)\nfind_package(Signet REQUIRED {components})\n"
+                f"cmake_minimum_required(VERSION 4.4)\nproject(Some CXX)\nfind_package(Signet REQUIRED {components})\n"
             )
             missing = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("OpenSSL", "Unistring")]
             run("cmake", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={PREFIX}", *missing)

@@ -44,7 +44,7 @@ public:
       throw std::runtime_error("cannot make the directory of keys");
     must_succeed(key_folder{directory / "keys"}.load_or_make("node.seed"));
     storage::file_store files{directory, nullptr};
-    must_succeed(files.sync_names().map([] { return true; }));
+    must_succeed(files.sync_names().transform([] { return true; }));
     for (unsigned step = 0; step < steps; ++step) {
       const auto number = static_cast<unsigned>(random() % numbered_files);
       const auto tree = numbered_file(number);
@@ -55,7 +55,7 @@ public:
         continue;
       }
       const auto count = std::min(static_cast<std::uint32_t>(1 + random() % 4), tree.name().blocks() - file.held());
-      must_succeed(file.add(file.held(), must_succeed(tree.read(file.held(), count))).map([] { return true; }));
+      must_succeed(file.add(file.held(), must_succeed(tree.read(file.held(), count))).transform([] { return true; }));
       if (file.is_whole())
         say("F " + std::to_string(number));
     }

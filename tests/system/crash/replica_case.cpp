@@ -291,7 +291,7 @@ bool install_snapshot(const fs::path& directory, const environment& from) {
     while (!rows.progress().done)
       if (!rows.take(read_chunk(from.read(), mark.index, rows.progress().place, 16U << 10)))
         throw broken_promise("what has come before the cut and after it is not the beginning");
-    must(store->assign(raft::server_id{1'001}, rows.store(), {}, {}).map([] { return true; }), "it becomes no member");
+    must(store->assign(raft::server_id{1'001}, rows.store(), {}, {}).transform([] { return true; }), "it becomes no member");
   }
   if (value(store->applied()) == 0 || !testing::holds_its_snapshot(store->store().read()))
     throw broken_promise("the new store is a member without its beginning");

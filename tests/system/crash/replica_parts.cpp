@@ -96,7 +96,7 @@ std::unique_ptr<replica_store> open_or_found(const fs::path& directory, const ra
   auto opened = replica_store::open(options, now, wall);
   if (!opened && opened.error().code == ec::not_found) {
     if (auto founded = replica_store::found(options, {the_cluster(), members}); !founded)
-      must(result<int>{tl::make_unexpected(founded.error())}, "cannot be founded");
+      must(result<int>{std::unexpected(founded.error())}, "cannot be founded");
     opened = replica_store::open(options, now, wall);
   }
   return must(std::move(opened), "does not open");

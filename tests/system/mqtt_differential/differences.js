@@ -1,4 +1,4 @@
-// The only allowed difference: what Signet refuses and mqtt-packet 9.0.2 reads. The key is our sentence, the value says
+// The only allowed difference: what Signet refuses and mqtt-packet 10.0.0 reads. The key is our sentence, the value says
 // what theirs does. In the other direction there is none: what they refuse, we refuse.
 'use strict'
 exports.allowed = {

@@ -11,9 +11,7 @@ from tests.system.support.cluster import wait_for
 from tests.system.support.node import SOURCE, Node
 
 APP = """
-import { webcrypto } from 'node:crypto'
-globalThis.crypto ??= webcrypto  // Node.js 18
-const { Signet } = await import('signet-client')
+import { Signet } from 'signet-client'
 const me = await Signet.open({ url: process.argv[2], store: 'store' })
 const answer = new Promise((resolve) => me.on('message', resolve))
 await me.send(process.argv[3], 'installed')

@@ -427,7 +427,7 @@ BOOST_AUTO_TEST_CASE(a_request_for_a_proof_goes_to_the_prover_and_its_answer_lea
   BOOST_TEST_REQUIRE(client.sent.size() == 2U);
   BOOST_TEST(as_text(std::get<mqtt::publish>(client.sent[0]).payload) == "the seal");
   BOOST_TEST(std::get<mqtt::puback>(client.sent[1]).id == 5);
-  client.step(in::proof_answered{client.proofs[1].slot, client.proofs[1].asked, tl::make_unexpected(proof_problem::behind)});
+  client.step(in::proof_answered{client.proofs[1].slot, client.proofs[1].asked, std::unexpected(proof_problem::behind)});
   BOOST_TEST(as_text(client.published(topic_role::seal).at(1).payload) == R"({"error":"behind","retry_after_ms":1000,"old_size":9})");
   BOOST_TEST((puback_codes(client) == codes{reason_code::success, reason_code::implementation_specific_error}));
 }

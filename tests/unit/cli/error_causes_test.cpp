@@ -13,7 +13,7 @@ namespace {
 
 /// The error after it has passed an actor boundary and gained context on both sides.
 error passed_on(const error& original) {
-  return from_caf(to_caf(fail(original, "while testing: " + original.context + "; try again").value()));
+  return from_caf(to_caf(fail(original, "while testing: " + original.context + "; try again").error()));
 }
 
 template <class Decision>
@@ -44,9 +44,9 @@ BOOST_AUTO_TEST_CASE(a_login_was_denied) {
 
 BOOST_AUTO_TEST_CASE(the_disk_of_the_gateway_is_full) {
   const auto is_full = [](const error& what) { return gateway::cluster_unavailable(what).code == ec::disk_full; };
-  check_follows_cause(fail_with_errno("writing the outbox", ENOSPC).value(), is_full);
-  BOOST_TEST(is_full(fail_with_errno("writing the outbox", EDQUOT).value()));
-  BOOST_TEST(!is_full(fail_with_errno("writing the outbox", EIO).value()));
+  check_follows_cause(fail_with_errno("writing the outbox", ENOSPC).error(), is_full);
+  BOOST_TEST(is_full(fail_with_errno("writing the outbox", EDQUOT).error()));
+  BOOST_TEST(!is_full(fail_with_errno("writing the outbox", EIO).error()));
 }
 
 BOOST_AUTO_TEST_CASE(signet_dev_names_its_flag_for_a_port) {
@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(signet_dev_names_its_flag_for_a_port) {
 }
 
 BOOST_AUTO_TEST_CASE(an_explained_error_is_printed_without_the_general_sentence) {
-  check_follows_cause(fail_explained(ec::not_found, "cannot read photo.jpg: no such file").value(),
+  check_follows_cause(fail_explained(ec::not_found, "cannot read photo.jpg: no such file").error(),
                       [](const error& what) { return cli::error_text(what) == what.context; });
 }
 

@@ -86,7 +86,6 @@ BOOST_AUTO_TEST_CASE(sizes_are_counted_exactly_and_never_exceeded) {
     const std::size_t limit = 200 + random() % 6000;
     delivery_builder builder{limit};
     std::uint64_t position = 1 + random() % 1000;
-    std::size_t refused = 0;
     for (std::uint32_t leaf = 0; leaf < batch.size(); ++leaf) {
       const auto before = builder.size_bytes();
       const auto kind = random() % 10;
@@ -95,7 +94,6 @@ BOOST_AUTO_TEST_CASE(sizes_are_counted_exactly_and_never_exceeded) {
                                      : true;
       if (!added) {
         BOOST_TEST(builder.size_bytes() == before);
-        ++refused;
         break;
       }
       if (kind <= 6)

@@ -9,7 +9,6 @@ from tests.system.support.commands import binary
 from . import SOURCE
 
 PEERS = SOURCE / "build-peers"
-NODEJS = PEERS / "node"
 
 
 def install_peer(name: str) -> None:
@@ -26,7 +25,7 @@ def compiled(source: str, *libraries: str) -> pathlib.Path:
     """Compiles a program of tools/bench. It needs no build directory, so any `signet` can be measured with it."""
     PEERS.mkdir(exist_ok=True)
     program = PEERS / source.removesuffix(".cpp").removesuffix("/main")
-    flags = ["-std=c++20", "-O2", "-Wall", "-Wextra", "-Werror", f"-I{SOURCE}"]
+    flags = ["-std=c++23", "-O2", "-Wall", "-Wextra", "-Werror", f"-I{SOURCE}"]
     if subprocess.run(["c++", *flags, str(SOURCE / "tools/bench" / source), *libraries, "-o", str(program)]).returncode:
         sys.exit(f"cannot compile tools/bench/{source}; `tools/setup bench` installs what it needs")
     return program

@@ -11,7 +11,6 @@ from tests.system.support.processes import wait_for
 
 from . import SOURCE
 from .asking import SCRIPTS, System, connected
-from .programs import NODEJS
 from .servers import Signet
 
 CLIENT = SOURCE / "clients/javascript"
@@ -46,7 +45,7 @@ def deployed(name: str) -> Iterator[tuple[Signet, str]]:
 def over_websocket(name: str) -> Iterator[System]:
     """Each user is an instance of the JavaScript client, with an identity of its own."""
     with deployed(name) as (node, bot):
-        with connected([NODEJS, SCRIPTS / "ask-signet.mjs", CLIENT, node.ws, bot], [node.process.pid], []) as system:
+        with connected(["node", SCRIPTS / "ask-signet.mjs", CLIENT, node.ws, bot], [node.process.pid], []) as system:
             yield system
 
 
@@ -59,6 +58,6 @@ def over_http() -> Iterator[System]:
         gateway.start()
         stack.callback(gateway.shut_down, GRACE_S)
         url = gateway.url("/v1/actors/counters/counter/USER?wait")
-        command = [NODEJS, SCRIPTS / "ask-http.mjs", "signet", url, "--with-keys"]
+        command = ["node", SCRIPTS / "ask-http.mjs", "signet", url, "--with-keys"]
         environment = {**os.environ, "LOGIN": f"{account.name}:{account.password}"}
         yield stack.enter_context(connected(command, [node.process.pid, gateway.process.pid], [], environment))

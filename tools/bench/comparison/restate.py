@@ -18,7 +18,7 @@ from tests.system.support.processes import Server, free_ports, wait_for
 
 from . import SOURCE
 from .asking import SCRIPTS, System, connected
-from .programs import NODEJS, PEERS
+from .programs import PEERS
 
 ISOLATED = ["unshare", "--net", "--map-root-user"]
 CONF = """base-dir = "{directory}/data"
@@ -54,7 +54,7 @@ def running(name: str, with_keys: bool = False) -> Iterator[System]:
         ready = json.loads(line)
         inside = ["nsenter", "--target", host.pid, "--user", "--net", "--preserve-credentials"]
         url = f"http://127.0.0.1:{ready['ingress']}/{name}/USER/add"
-        client = [*inside, NODEJS, SCRIPTS / "ask-http.mjs", "restate", url, *(["--with-keys"] if with_keys else [])]
+        client = [*inside, "node", SCRIPTS / "ask-http.mjs", "restate", url, *(["--with-keys"] if with_keys else [])]
         with connected(client, [ready["server"]], [ready["service"]]) as system:
             yield system
 
@@ -82,7 +82,7 @@ def serve_in_this_namespace(directory: pathlib.Path) -> None:
     server, service = Server(directory / "server.log"), Server(directory / "service.log")
     try:
         server.spawn([PEERS / "restate-server", "--config-file", config], env=environment, cwd=directory)
-        service.spawn([NODEJS, SCRIPTS / "restate-objects.mjs", PEERS, str(service_port)], env=environment)
+        service.spawn(["node", SCRIPTS / "restate-objects.mjs", PEERS, str(service_port)], env=environment)
         service.wait_until_listening(service_port)
         server.wait_until_listening(admin, 60)
         wait_for("the deployment", lambda: succeeds(admin, "/deployments", {"uri": f"http://127.0.0.1:{service_port}"}))

@@ -1,10 +1,7 @@
 // An application on the shipped JavaScript client. It takes commands and reports events, one JSON object per line.
 // After `close`, the process can `open` another client.
-import { webcrypto } from 'node:crypto'
 import { createInterface } from 'node:readline'
-
-globalThis.crypto ??= webcrypto // Node.js 18, which Debian 12 has, lacks it.
-const { Signet, fileAt } = await import('../../../clients/javascript/src/node.js')
+import { Signet, fileAt } from '../../../clients/javascript/src/node.js'
 
 const emit = (event) => console.log(JSON.stringify(event))
 let me

@@ -28,7 +28,7 @@ public:
       return from;
     if (!key_)
       key_ = read_operator_key(key_file_.empty() ? "-" : key_file_, "passphrase of this archive");
-    return key_.and_then([&](const operator_key& with) { return from->unlock(with); }).map([&] {
+    return key_.and_then([&](const operator_key& with) { return from->unlock(with); }).transform([&] {
       return std::move(*from);
     });
   }
@@ -67,11 +67,11 @@ result<archive_sources> find_archives_in_bucket(const std::string& url, const co
   const auto source = storage::bucket_source::open(url, storage::s3::process_variables());
   const auto entries = source.and_then([](const auto& in) { return in.entries(storage::bucket_series::archives); });
   if (!entries)
-    return tl::make_unexpected(entries.error());
+    return std::unexpected(entries.error());
   if (entries->empty())
     return fail_explained(ec::not_found, "cannot find an archive in " + url);
   const auto key_file = key_file_of(common);
-  return read_operator_key(key_file.empty() ? "-" : key_file, "passphrase of " + url).map([&](operator_key key) {
+  return read_operator_key(key_file.empty() ? "-" : key_file, "passphrase of " + url).transform([&](operator_key key) {
     return archives_in(*source, *entries, std::make_shared<const operator_key>(std::move(key)));
   });
 }
@@ -117,7 +117,7 @@ status archive_to_bucket(const archive_flags& flags, storage::backup_options how
   const auto& run = (*upload)->run();
   const auto& before = run.previous_archive();
   return storage::write_archive(how, before.index, before.head, flags.contents)
-      .map([&](const storage::archive_summary& written) {
+      .transform([&](const storage::archive_summary& written) {
         (*upload)->clean_up(wall_ms{});
         show_written({run.name(), run.url(), run.url(), {}}, written, before.index, common);
       });
@@ -126,12 +126,13 @@ status archive_to_bucket(const archive_flags& flags, storage::backup_options how
 status archive_to_directory(const archive_flags& flags, storage::backup_options how, const common_flags& common) {
   const auto files = archive_files_in(flags.directory);
   const auto before =
-      files.empty() ? storage::backup_manifest{}
-                    : storage::backup_reader::open(files.back()).map([](const auto& one) { return one.manifest(); });
+      files.empty()
+          ? storage::backup_manifest{}
+          : storage::backup_reader::open(files.back()).transform([](const auto& one) { return one.manifest(); });
   if (!before)
-    return tl::make_unexpected(before.error());
+    return std::unexpected(before.error());
   how.file = fs::path{flags.directory} / fmt::format("signet-{:015}.archive", value(before->index) + 1);
-  return storage::write_archive(how, before->index, before->head, flags.contents).map([&](const auto& written) {
+  return storage::write_archive(how, before->index, before->head, flags.contents).transform([&](const auto& written) {
     show_written(names_of(how.file), written, before->index, common);
   });
 }
@@ -148,14 +149,14 @@ status archive(const archive_flags& flags, const common_flags& common) {
             " cannot hold archives; create a separate directory, preferably on a different disk from the node's data");
   // A removed node would report for ever that there is nothing to archive, while the cluster prunes its log.
   if (const auto node = ask_status(flags.data); node && node->replica.values.role == "removed")
-    return tl::make_unexpected(admin::cluster::removed_node_error());
+    return std::unexpected(admin::cluster::removed_node_error());
   auto unlocked = unlock_data(flags.data, common);
   if (!unlocked)
-    return tl::make_unexpected(unlocked.error());
+    return std::unexpected(unlocked.error());
   if (!flags.passphrase_file.empty()) {
     auto with = read_operator_key(flags.passphrase_file, "passphrase of this archive", true);
     if (!with)
-      return tl::make_unexpected(with.error());
+      return std::unexpected(with.error());
     unlocked->with = std::move(*with);
   }
   const storage::backup_options how{.data = flags.data,
@@ -195,7 +196,7 @@ int verify_archives(const archive_sources& files, storage::archive_reading how, 
     how.checkpoints.push_back(before);
     const auto read = read_source(file, how);
     if (!read) {
-      const int code = report(fail(read.error(), file.name + ": " + read.error().context).value(), common);
+      const int code = report(fail(read.error(), file.name + ": " + read.error().context).error(), common);
       return read.error().code == ec::corrupt || read.error().code == ec::malformed
                  ? static_cast<int>(storage::verify_level::needs_resync)
                  : code;
@@ -218,7 +219,7 @@ status visit_archives(const archive_sources& files, const decltype(storage::arch
       .visit = [&](log_index index, const storage::log_record& record) { return more = visit(index, record); }};
   for (auto file = files.begin(); more && file != files.end(); ++file)
     if (const auto read = read_source(*file, how); !read)
-      return tl::make_unexpected(read.error());
+      return std::unexpected(read.error());
   return {};
 }
 

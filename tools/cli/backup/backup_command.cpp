@@ -74,7 +74,7 @@ result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::
     return fail(ec::configuration, "--with-keys encrypts the backup, and there is no terminal to ask for the passphrase; "
                                    "give --passphrase-file FILE");
   auto with = read_operator_key(flags.passphrase_file.empty() ? "-" : flags.passphrase_file, "passphrase of this backup", true);
-  return with ? result<std::optional<operator_key>>{std::move(*with)} : tl::make_unexpected(with.error());
+  return with ? result<std::optional<operator_key>>{std::move(*with)} : std::unexpected(with.error());
 }
 
 bool lacks_secret_of_bots(const storage::backup_options& how) {
@@ -216,7 +216,7 @@ result<nlohmann::json> describe_recent_backup(const backup_flags& flags, const s
     return nlohmann::json{};
   const auto cluster = cluster_id::parse(said->cluster).value_or(cluster_id{});
   const auto found = storage::find_backup(flags.file, cluster, how.scope(), how.locked_with, wall_ms{now - std::min(now, interval_s * 1'000)});
-  return found.map([&](const std::optional<storage::listed_backup>& newest) {
+  return found.transform([&](const std::optional<storage::listed_backup>& newest) {
     // The age of a backup from the future wraps around, so a new one is due.
     const auto age_s = newest ? std::max((now - value(newest->time)) / 1'000, static_cast<std::uint64_t>(said->backup->age_s)) : interval_s;
     return age_s < interval_s && is_of_present_cluster(*newest, how) ? nlohmann::json{{"due_in_s", interval_s - age_s}, {"file", newest->url}} : nlohmann::json{};

@@ -12,7 +12,7 @@ namespace {
 result<wall_ms> expiry_time(const std::string& data, const storage::backup_manifest& newest, std::uint64_t life_ms) {
   if (life_ms == 0)
     return wall_ms{};
-  return ask_node(data, admin::retention::show).map([&](const admin::retention::state& said) {
+  return ask_node(data, admin::retention::show).transform([&](const admin::retention::state& said) {
     const auto now = std::min(said.sure_ms, value(newest.time));
     return wall_ms{now - std::min(now, life_ms)};
   });
@@ -27,7 +27,7 @@ bucket_upload::cleanup expire_backups(const std::string& location, const std::st
   const auto done = expiry_time(data, newest, life_ms).and_then([&](wall_ms time) -> result<bucket_upload::cleanup> {
     if (upload != nullptr)
       return upload->clean_up(time);
-    return storage::delete_backups_before(location, newest.cluster, time).map([](const auto& expired) {
+    return storage::delete_backups_before(location, newest.cluster, time).transform([](const auto& expired) {
       return bucket_upload::cleanup{expired};
     });
   });

@@ -40,7 +40,7 @@ result<std::optional<storage::recovery_record>> find_recovery_record(const std::
       storage::merge_older_record(*stored->record, *older);
   }
   if (!stored)
-    return tl::make_unexpected(stored.error());
+    return std::unexpected(stored.error());
   if (!stored->newer_with_other_key.empty()) {
     const auto problem = "the newest recovery record, " + target->url_of(stored->newer_with_other_key) +
                          ", has another key or is damaged, so its erasures cannot be applied";
@@ -58,7 +58,7 @@ result<backup_source> open_backup_source(const std::string& location, const std:
                                          const common_flags& common, const record_options& for_record) {
   const auto chosen = storage::choose_backup(location);
   if (!chosen)
-    return tl::make_unexpected(chosen.error());
+    return std::unexpected(chosen.error());
   const auto local = storage::open_backup(*chosen, nullptr);
   const auto directory =
       local.and_then([&](const auto&) { return storage::backup_target::open(storage::location_of(*chosen)); });
@@ -69,27 +69,27 @@ result<backup_source> open_backup_source(const std::string& location, const std:
   const bool needs_key = has_record || storage::s3::is_location(location) || (local && local->locked());
   const auto key = needs_key ? read_backup_key(passphrase_file, common) : fail(ec::not_found);
   const auto* with = key ? &*key : nullptr;
-  auto backup = key || !needs_key ? storage::open_backup(*chosen, with) : tl::make_unexpected(key.error());
+  auto backup = key || !needs_key ? storage::open_backup(*chosen, with) : std::unexpected(key.error());
   if (!backup && (key || !needs_key) && storage::is_backup_target(location))
     return fail(backup.error(),
                 backup.error().context + ". signet backups lists the other backups, of which you can name one");
   if (!backup)
-    return tl::make_unexpected(backup.error());
+    return std::unexpected(backup.error());
   backup_source out{chosen->url, std::move(*backup)};
   const auto& manifest = out.backup.manifest();
   if (chosen->url != location)
     if (const auto certain = storage::check_newest_continues_history(location, manifest, with); !certain)
-      return tl::make_unexpected(certain.error());
+      return std::unexpected(certain.error());
   auto record =
       key ? find_recovery_record(storage::location_of(*chosen), manifest.cluster, *key, for_record) : std::nullopt;
   if (!record)
-    return tl::make_unexpected(record.error());
+    return std::unexpected(record.error());
   out.record = std::move(*record);
   const auto other =
       manifest.scope().files ? std::nullopt : storage::find_backup(location, manifest.cluster, {.files = true}, with);
   if (!other || !*other)
-    return other.map([&](const auto&) { return std::move(out); });
-  return storage::open_backup(**other, with).map([&](storage::backup_reader reader) {
+    return other.transform([&](const auto&) { return std::move(out); });
+  return storage::open_backup(**other, with).transform([&](storage::backup_reader reader) {
     out.more_files = std::move(reader);
     return std::move(out);
   });

@@ -24,7 +24,7 @@ struct bucket_flags {
 
 status list_series(storage::s3::client& bucket, storage::bucket_series series, const common_flags& common) {
   const auto* kind = series == storage::bucket_series::backups ? "backup" : "archive";
-  return storage::list_entries(bucket, series).map([&](const std::vector<storage::bucket_entry>& entries) {
+  return storage::list_entries(bucket, series).transform([&](const std::vector<storage::bucket_entry>& entries) {
     for (const auto& each : entries) {
       const auto url = bucket.where().url_of(each.name);
       const auto time = value(storage::start_of(each.run));
@@ -78,23 +78,23 @@ status take_over_location(const bucket_flags& flags, const common_flags& common)
   const auto unlocked = target.and_then([&](auto&) { return unlock_data(flags.data, common); });
   const auto who = unlocked.and_then([&](const unlocked_data& it) { return storage::claimant_of(flags.data, it.key); });
   if (!who)
-    return tl::make_unexpected(who.error());
+    return std::unexpected(who.error());
   auto* bucket = target->bucket();
   if (bucket == nullptr)
-    return storage::take_over_directory(*target, *who, flags.yes).map([&](bool has_changed) {
+    return storage::take_over_directory(*target, *who, flags.yes).transform([&](bool has_changed) {
       print_directory_takeover(flags.location, has_changed, common);
     });
   const auto url = bucket->where().url_of();
   return storage::read_logged_claim(flags.data, unlocked->key, url)
       .and_then([&](const auto& logged) { return storage::take_over_prefix(*bucket, *who, logged, flags.yes); })
-      .map([&](const storage::takeover_result& done) { print_takeover(url, done, common); });
+      .transform([&](const storage::takeover_result& done) { print_takeover(url, done, common); });
 }
 
 status verify_backup(const storage::bucket_source& source, const operator_key& key, const common_flags& common) {
   const auto entry = source.choose_backup();
   const auto backup = entry.and_then([&](const auto& chosen) { return source.read(chosen, key); });
   if (!backup)
-    return tl::make_unexpected(backup.error());
+    return std::unexpected(backup.error());
   const auto& manifest = backup->manifest();
   if (auto whole = storage::read_back(*backup); !whole)
     return whole;

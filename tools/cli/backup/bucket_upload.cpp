@@ -33,17 +33,17 @@ result<std::unique_ptr<bucket_upload>> bucket_upload::open(const std::string& ur
                                           {.interrupted = [] { return is_upload_interrupted.load(); }});
   auto who = bucket.and_then([&](const auto&) { return storage::claimant_of(how.data, how.encrypted_by); });
   if (!who)
-    return tl::make_unexpected(who.error());
+    return std::unexpected(who.error());
   interrupt_upload_on_signals();
   return std::unique_ptr<bucket_upload>{new bucket_upload{std::move(*bucket), std::move(*who), series, how}};
 }
 
 status bucket_upload::check_owner() {
-  return storage::s3::acquire(bucket_, who_).map([](const auto&) {});
+  return storage::s3::acquire(bucket_, who_).transform([](const auto&) {});
 }
 
 status bucket_upload::begin() {
-  return run_.begin(who_).map([&] {
+  return run_.begin(who_).transform([&] {
     how_.open_sink = [this] {
       std::error_code failed;
       const auto store_bytes = std::filesystem::file_size(how_.data / "data.mdb", failed);

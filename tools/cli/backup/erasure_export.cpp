@@ -27,7 +27,7 @@ status await_newest_erasures(const storage::environment& store, const std::strin
 
 /// Includes the erasures that a restore was given and the node has not yet written to its log.
 result<storage::erasure_list> add_pending_erasures(storage::erasure_list list, const std::string& data) {
-  return storage::read_restore_note(data).map([&](const std::optional<storage::erasure_list>& note) {
+  return storage::read_restore_note(data).transform([&](const std::optional<storage::erasure_list>& note) {
     if (!note)
       return list;
     for (const auto& pending : note->erasures) {

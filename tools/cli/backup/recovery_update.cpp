@@ -34,7 +34,7 @@ status update_config(storage::recovery_record& record, const std::string& file, 
   if (file.empty())
     return {};
   return read_settings_text(file).and_then([&](const std::string& text) {
-    return parse_settings(text, file, node, signet_environment()).map([&](const node_settings&) {
+    return parse_settings(text, file, node, signet_environment()).transform([&](const node_settings&) {
       record.config = text;
     });
   });
@@ -65,7 +65,7 @@ status update_erasures(storage::recovery_record& record, const storage::environm
   auto own = continues ? record.erasures : storage::erasure_list{};
   own.rollbacks.resize(continues ? record.own_rollbacks : 0);
   return export_current_erasures(store, data, continues ? record.index : log_index{}, own)
-      .map([&](const storage::erasure_list& current) {
+      .transform([&](const storage::erasure_list& current) {
         forget_unneeded(record.erasures, current.since, location);
         record.own_rollbacks = storage::merge_erasure_lists(current.cluster, {current}).rollbacks.size();
         record.erasures = storage::merge_erasure_lists(current.cluster, {current, record.erasures});
@@ -77,7 +77,7 @@ status update_erasures(storage::recovery_record& record, const storage::environm
 status check_ownership(const storage::backup_target& target, const storage::backup_options& how) {
   return storage::claimant_of(how.data, how.encrypted_by).and_then([&](const auto& who) {
     return target.bucket() == nullptr ? storage::acquire_directory(target, who)
-                                      : storage::s3::acquire(*target.bucket(), who).map([](const auto&) {});
+                                      : storage::s3::acquire(*target.bucket(), who).transform([](const auto&) {});
   });
 }
 
@@ -109,7 +109,7 @@ result<std::string> adopt_schedule(const std::string& location, const storage::b
     return load_settings(config, own.node, signet_environment());
   });
   if (!settings || !is_same_location(location, settings->backup.location))
-    return settings.map([&](const auto&) { return passphrase_file; });
+    return settings.transform([&](const auto&) { return passphrase_file; });
   if (!settings->s3.credentials_file.empty())
     ::unsetenv("AWS_ACCESS_KEY_ID");
   for (const auto& [name, content] : bucket_variables(settings->s3))
@@ -119,7 +119,7 @@ result<std::string> adopt_schedule(const std::string& location, const storage::b
     return configured;
   // A pipe or a prompt can be read only once.
   return (std::filesystem::is_regular_file(passphrase_file) ? check_same_secret(passphrase_file, configured) : status{})
-      .map([&] { return passphrase_file; });
+      .transform([&] { return passphrase_file; });
 }
 
 result<saved_record> update_recovery_record(const std::string& location, const storage::backup_options& how,
@@ -136,7 +136,7 @@ result<saved_record> update_recovery_record(const std::string& location, const s
   const auto stored = node.and_then(
       [&](const auto& found) { return storage::read_recovery(*target, found.cluster, *how.locked_with); });
   if (!stored)
-    return tl::make_unexpected(stored.error());
+    return std::unexpected(stored.error());
   auto record = stored->record.value_or(storage::recovery_record{});
   record.join_secret = random_id<digest>(system_random());
   update_secret(record, (*store)->read(), how);
@@ -144,12 +144,12 @@ result<saved_record> update_recovery_record(const std::string& location, const s
   return update_erasures(record, **store, how.data, location, is_incremental)
       .and_then([&] { return storage::write_recovery(*target, record, *how.locked_with, *stored); })
       .and_then([&](const std::string& url) {
-        return has_config.map([&] {
+        return has_config.transform([&] {
           return saved_record{record, url, stored->last_sequence == 0, !stored->newer_with_other_key.empty()};
         });
       });
 } catch (const storage::storage_failure& failure) {
-  return tl::make_unexpected(failure.why());
+  return std::unexpected(failure.why());
 }
 
 } // namespace signet::cli

@@ -25,7 +25,7 @@ result<bench_identity> bench_identity::make() {
   draft.keys = {{key_purpose::update, &update}, {key_purpose::sign, &sign}};
   auto version = make_first_identity(draft);
   if (!version)
-    return tl::make_unexpected(version.error());
+    return std::unexpected(version.error());
   return bench_identity{std::move(sign), std::move(*version)};
 }
 

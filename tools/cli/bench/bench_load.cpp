@@ -194,7 +194,7 @@ private:
 result<std::unique_ptr<bench_identity>> load::identity() const {
   auto made = bench_identity::make();
   if (!made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   return std::make_unique<bench_identity>(std::move(*made));
 }
 
@@ -237,7 +237,7 @@ status load::prepare() {
       if (signet()) {
         auto made = identity();
         if (!made)
-          return tl::make_unexpected(made.error());
+          return std::unexpected(made.error());
         idle_identities_.push_back(std::move(*made));
         own.identity = idle_identities_.back().get();
         own.filter = "signet/v1/inbox";
@@ -259,7 +259,7 @@ status load::prepare() {
     if (signet()) {
       auto made = identity();
       if (!made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
       one.identity = std::move(*made);
       own.identity = one.identity.get();
     }
@@ -279,7 +279,7 @@ status load::prepare() {
     if (signet()) {
       auto made = identity();
       if (!made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
       one.identity = std::move(*made);
       own.identity = one.identity.get();
     }
@@ -360,7 +360,7 @@ result<bytes> load::make_batch_of(publisher& from, std::uint64_t first, std::uin
       draft.recipient = recipient;
       auto made = make_message(draft, tail);
       if (!made) {
-        good = tl::make_unexpected(made.error());
+        good = std::unexpected(made.error());
         break;
       }
       messages.push_back(std::move(*made));
@@ -368,10 +368,10 @@ result<bytes> load::make_batch_of(publisher& from, std::uint64_t first, std::uin
   }
   from.content = std::move(draft.body);
   if (!good)
-    return tl::make_unexpected(good.error());
+    return std::unexpected(good.error());
   auto batch = make_batch(from.identity->key, messages);
   if (!batch)
-    return tl::make_unexpected(batch.error());
+    return std::unexpected(batch.error());
   return std::move(batch->serialised);
 }
 
@@ -382,7 +382,7 @@ status load::presign() {
       const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(plan_.batch, plan_.messages - first));
       auto made = make_batch_of(one, first, count, 0);
       if (!made)
-        return tl::make_unexpected(made.error());
+        return std::unexpected(made.error());
       one.presigned.push_back(std::move(*made));
     }
   report_.presign_s = static_cast<double>(steady_now() - begin) / 1e9;
@@ -721,10 +721,10 @@ void load::judge() {
 
 result<load_report> load::run() {
   if (auto ready = prepare(); !ready)
-    return tl::make_unexpected(ready.error());
+    return std::unexpected(ready.error());
   say("attaching " + std::to_string(all_.size()) + " sessions");
   if (auto attached = attach(); !attached)
-    return tl::make_unexpected(attached.error());
+    return std::unexpected(attached.error());
   if (plan_.idle > 0) {
     // What a login needs for a moment is given back first.
     const auto from = steady_now();
@@ -740,7 +740,7 @@ result<load_report> load::run() {
   if (plan_.presign && signet()) {
     say("signing in advance");
     if (auto signed_all = presign(); !signed_all)
-      return tl::make_unexpected(signed_all.error());
+      return std::unexpected(signed_all.error());
   }
   say("running");
   measure();

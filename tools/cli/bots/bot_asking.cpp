@@ -36,7 +36,7 @@ result<bytes> load_program(const bot_flags& flags) {
     const auto said =
         ask(flags, admin::bots::program, {.part = static_cast<std::uint32_t>(out.size() / program_part_bytes)});
     if (!said)
-      return tl::make_unexpected(said.error());
+      return std::unexpected(said.error());
     const auto part = from_base64url(said->data).value_or(bytes{});
     append(out, part);
     if (part.size() < program_part_bytes)

@@ -140,7 +140,7 @@ status print_bot_log(const std::filesystem::path& data, const std::string& bot, 
   flags.bot = bot;
   auto said = ask(flags, admin::bots::tail, {.after = seen});
   if (!said)
-    return tl::make_unexpected(said.error());
+    return std::unexpected(said.error());
   if (seen == 0 && !said->runs_here && !said->covers_cluster)
     std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
   for (const auto& raw : said->raw["lines"]) {

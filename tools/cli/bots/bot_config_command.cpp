@@ -24,7 +24,7 @@ result<std::string> read_bot_secret(const std::string& source) {
   const auto name = source == "-" ? "standard input" : source.substr(1);
   const auto saved = source == "-" ? read_to_end(STDIN_FILENO, name, bytes_max) : read_file(name, bytes_max);
   if (!saved)
-    return tl::make_unexpected(saved.error());
+    return std::unexpected(saved.error());
   if (!is_utf8_text(*saved))
     return fail(ec::configuration, name +
                                        " is not UTF-8 text, and a bot reads its secrets as text. Save text as UTF-8. "
@@ -51,7 +51,7 @@ result<std::vector<std::string>> resolve_bindings(std::vector<std::string> words
     if (const auto end = word.find('='); end != std::string::npos) {
       const auto who = home::find(common.home).resolve(word.substr(end + 1));
       if (!who)
-        return tl::make_unexpected(who.error());
+        return std::unexpected(who.error());
       word = word.substr(0, end + 1) + who->hex();
     }
   return words;

@@ -31,15 +31,15 @@ result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common
     return std::optional<owner_key>{};
   auto picture = ask_status(flags.data);
   if (!picture)
-    return tl::make_unexpected(picture.error());
+    return std::unexpected(picture.error());
   const auto cluster = cluster_id::parse(picture->cluster);
   const auto at = home::find(common.home);
   auto who = at.load(flags.as);
   if (!who || !cluster)
-    return tl::make_unexpected(who ? error{ec::malformed, "the node names no cluster"} : who.error());
+    return std::unexpected(who ? error{ec::malformed, "the node names no cluster"} : who.error());
   auto key = at.load_key(*who, key_purpose::sign);
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   return owner_key{*cluster, std::move(*key)};
 }
 
@@ -68,7 +68,7 @@ status upload(const bot_flags& flags, const digest& program, bytes_view file) {
                                           .part = static_cast<std::uint32_t>(part),
                                           .data = to_base64url(data)};
     if (auto stored = ask_node(flags.data, admin::bots::store, what); !stored)
-      return tl::make_unexpected(stored.error());
+      return std::unexpected(stored.error());
   }
   return {};
 }
@@ -101,7 +101,7 @@ int report_unchanged(error why, const bot_flags& flags, common_flags common) {
 /// The newest release before `current` that is not among the `skipped`. 0 if there is none.
 result<std::uint64_t> find_earlier_release(const bot_flags& flags, std::uint64_t current,
                                            const std::set<std::uint64_t>& skipped) {
-  return ask(flags, admin::bots::releases).map([&](const auto& releases) {
+  return ask(flags, admin::bots::releases).transform([&](const auto& releases) {
     std::uint64_t newest = 0;
     for (const auto& each : releases)
       if (each.release < current && !skipped.contains(each.release))
@@ -123,7 +123,7 @@ result<bots::program_manifest> find_manifest(const bot_flags& flags, std::uint64
 status check_reopens_nothing(const bot_flags& flags, std::uint64_t current, std::uint64_t target) {
   const auto now = find_manifest(flags, current), then = find_manifest(flags, target);
   if (const auto& failed = now ? then : now; !failed)
-    return failed.error().code == ec::not_found ? status{} : tl::make_unexpected(failed.error());
+    return failed.error().code == ec::not_found ? status{} : std::unexpected(failed.error());
   std::string entries;
   for (const auto& entry : find_reopened_entries(*now, *then))
     entries += (entries.empty() ? "" : ", ") + harmless(entry);
@@ -139,19 +139,19 @@ result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, cons
                                                     std::set<std::uint64_t>& skipped, std::uint64_t& left) {
   const auto shown = ask(flags, admin::bots::show);
   if (!shown)
-    return tl::make_unexpected(shown.error());
+    return std::unexpected(shown.error());
   left = shown->release;
   const auto step = shown->step + 1; // so that a choice from an outdated list is refused
   for (;;) {
     const auto target = flags.release != 0 ? flags.release : find_earlier_release(flags, shown->release, skipped);
     if (!target)
-      return tl::make_unexpected(target.error());
+      return std::unexpected(target.error());
     if (*target == 0 && skipped.empty())
       return fail(ec::not_found, "this is the first release of the bot; there is none before it");
     if (*target == 0)
       return fail_explained(ec::unavailable, "none of the earlier releases of " + flags.bot + " loads");
     if (const auto safe = check_reopens_nothing(flags, shown->release, *target); !safe)
-      return tl::make_unexpected(safe.error());
+      return std::unexpected(safe.error());
     admin::bots::release_request request{.index = *target};
     request.owner = owner
                         ? sign_step(*owner, step, rollback_content(owner->cluster, flags.bot, step, log_index{*target}))

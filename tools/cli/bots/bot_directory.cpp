@@ -19,7 +19,7 @@ using entry_type = archive_entry::type;
 constexpr const char* ignore_file = ".signetignore";
 constexpr std::size_t ignore_file_bytes_max = 65'536;
 
-tl::unexpected<error> directory_exceeds(const fs::path& root, const std::string& limit) {
+std::unexpected<error> directory_exceeds(const fs::path& root, const std::string& limit) {
   return fail(ec::too_large, root.string() + " holds more than " + limit + "; list what the bot does not need in " +
                                  (root / ignore_file).string());
 }
@@ -29,7 +29,7 @@ result<ignore_rules> read_ignore_rules(const fs::path& directory) {
   if (!fs::exists(fs::symlink_status(file)))
     return ignore_rules{};
   return read_saved_text(file, ignore_file_bytes_max).and_then([&](const bytes& text) {
-    return ignore_rules::parse(with_unix_line_ends(as_text(text)), directory).map_error([&](const error& why) {
+    return ignore_rules::parse(with_unix_line_ends(as_text(text)), directory).transform_error([&](const error& why) {
       return error{why.code, file.string() + ": " + harmless(why.context)};
     });
   });
@@ -72,7 +72,7 @@ result<std::map<std::string, fs::directory_entry>> list_bot_files(const fs::path
     if (rules.size() < path.size()) { // the first entry of its directory
       auto own = read_ignore_rules(each->path().parent_path());
       if (!own)
-        return tl::make_unexpected(own.error());
+        return std::unexpected(own.error());
       rules.push_back(std::move(*own));
     }
     rules.resize(path.size());
@@ -108,7 +108,7 @@ result<archive_entry> read_bot_file(const fs::path& root, const fs::directory_en
   if (!content && content.error().code == ec::not_found)
     return fail_explained(ec::not_found, "cannot read " + file.path().string() + ": no permission to read it");
   if (!content)
-    return tl::make_unexpected(content.error());
+    return std::unexpected(content.error());
   const bool executable = (file.status().permissions() & fs::perms::owner_exec) != fs::perms::none;
   return archive_entry{executable ? entry_type::executable : entry_type::file, std::string{as_text(*content)}};
 }
@@ -144,7 +144,7 @@ status add_entry_point(const fs::path& root, archive_entries& entries) {
   }
   const auto main = find_package_main(root, entries);
   if (!main)
-    return tl::make_unexpected(main.error());
+    return std::unexpected(main.error());
   if (!main->empty()) {
     set_bot_command(entries, {"/usr/bin/env", "node", "./" + *main});
     return {};
@@ -163,7 +163,7 @@ result<bytes> pack_canonical_directory(const fs::path& root) {
   const auto too_large = [&] { return directory_exceeds(root, std::to_string(program_bytes_max >> 20) + " MiB"); };
   const auto files = list_bot_files(root);
   if (!files)
-    return tl::make_unexpected(files.error());
+    return std::unexpected(files.error());
   archive_entries entries;
   std::uint64_t total_bytes = 0;
   for (const auto& [path, file] : *files) {
@@ -172,11 +172,11 @@ result<bytes> pack_canonical_directory(const fs::path& root) {
       return too_large();
     auto entry = read_bot_file(root, file);
     if (!entry)
-      return tl::make_unexpected(entry.error());
+      return std::unexpected(entry.error());
     entries.emplace(path, std::move(*entry));
   }
   if (auto added = add_entry_point(root, entries); !added)
-    return tl::make_unexpected(added.error());
+    return std::unexpected(added.error());
   auto archive = write_program_archive(entries);
   if (archive.size() > program_bytes_max)
     return too_large();

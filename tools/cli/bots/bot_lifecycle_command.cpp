@@ -109,7 +109,7 @@ int remove_deployed_bot(const lifecycle_flags& flags, const common_flags& common
   if (said.error().code != ec::not_found)
     return report(
         fail(said.error(), said.error().context + "; the removal may have begun, so run the same command again")
-            .value(),
+            .error(),
         common);
   if (common.json) {
     print({{"bot", name}, {"deleted", holdings->raw}});

@@ -58,7 +58,7 @@ result<finished_command> ask_program(bytes_view program, const std::string& argu
   ::lseek(given.get(), 0, SEEK_SET);
   const auto unpacked = unpacked_program::unpack(describing_bot, file, false);
   if (!unpacked)
-    return tl::make_unexpected(unpacked.error());
+    return std::unexpected(unpacked.error());
   auto command = sandbox_arguments({describing_bot, describe_memory_mib, false, {argument}});
   command.insert(command.begin(), "/proc/self/exe");
   // It may write to no file, and our standard error may be one. What does not fit the pipe is lost.
@@ -139,7 +139,7 @@ result<bytes> read_program_file(const std::filesystem::path& file) {
   if (content && needs_file_name(file, *content))
     return pack_javascript_file(*content, file.filename());
   if (const auto readable = content && file.extension() != ".py" ? check_interpreter_line(file, as_text(*content)) : status{}; !readable)
-    return tl::make_unexpected(readable.error());
+    return std::unexpected(readable.error());
   if (!content || file.extension() != ".py")
     return content;
   const auto& source = *content;
@@ -161,7 +161,7 @@ result<bots::program_manifest> describe_program(const std::filesystem::path& fil
   const auto path = std::filesystem::absolute(file).string();
   const auto content = read_program_file(path);
   if (!content)
-    return tl::make_unexpected(content.error());
+    return std::unexpected(content.error());
   if (file.extension() != ".py" && !is_program_archive(*content) && ::access(path.c_str(), X_OK) != 0) {
     const auto* hint = file.extension() == ".ts" ? "; for TypeScript, run npm run build and deploy the project's directory" : "";
     return fail(ec::configuration, path + " cannot be executed: " + std::strerror(errno) + hint);
@@ -218,7 +218,7 @@ std::optional<std::string> find_changed_field(bytes_view before, bytes_view now)
 result<nlohmann::json> show_state(bytes_view program, bytes_view state) {
   const auto done = ask_program(program, "--show-state", state);
   if (!done)
-    return tl::make_unexpected(done.error());
+    return std::unexpected(done.error());
   if (done->status != 0)
     return fail(ec::configuration, "the bot program exited with status " + std::to_string(done->status) + " when asked to decode the state");
   try {

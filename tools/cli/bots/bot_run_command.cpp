@@ -40,7 +40,7 @@ result<fs::path> build(const fs::path& file, const fs::path& into) {
     return fs::absolute(file);
   const auto sdk = find_sdk();
   if (!sdk)
-    return tl::make_unexpected(sdk.error());
+    return std::unexpected(sdk.error());
   ::setenv("PKG_CONFIG_PATH", (*sdk / "lib/pkgconfig").c_str(), 1);
   auto flags = run_command({"pkg-config", "--define-variable=strip=-g", "--cflags", "--libs", "signet-bot"}, 10);
   if (!flags || flags->status != 0)
@@ -51,7 +51,7 @@ result<fs::path> build(const fs::path& file, const fs::path& into) {
     command.push_back(word);
   auto compiled = run_command(command, compile_seconds);
   if (!compiled)
-    return tl::make_unexpected(compiled.error());
+    return std::unexpected(compiled.error());
   if (compiled->status != 0)
     return fail(ec::configuration, file.string() + " does not compile; fix it and save the file to compile it again");
   return into;
@@ -138,7 +138,7 @@ int run_bot(const run_flags& flags, const common_flags& common) {
       std::this_thread::sleep_for(100ms);  // until it is written
       deployed_from = changed;
       const auto built = build(file, program);
-      const auto manifest = built ? describe_program(*built) : tl::make_unexpected(built.error());
+      const auto manifest = built ? describe_program(*built) : std::unexpected(built.error());
       if (!manifest) {
         report(manifest.error(), common);
       } else if (deploy_trial(flags, *built, common) == exit_good || bot.empty()) {

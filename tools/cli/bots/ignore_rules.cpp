@@ -62,7 +62,7 @@ status check_name_pattern(std::string_view part) {
       return fail(ec::configuration, "has alternatives in braces; write a line for each, or \\{ in a name");
     }
     if (!size)
-      return tl::make_unexpected(size.error());
+      return std::unexpected(size.error());
     rest.remove_prefix(*size);
   }
   return {};
@@ -114,7 +114,7 @@ result<ignore_rules::rule> ignore_rules::parse_rule(std::string_view pattern) {
   pattern.remove_prefix(pattern.starts_with('/') ? 1 : 0);
   for (const auto part : split_ignore_text(pattern, '/')) {
     if (auto checked = check_name_pattern(part); !checked)
-      return tl::make_unexpected(checked.error());
+      return std::unexpected(checked.error());
     const bool is_any_names = part.size() > 1 && part.find_first_not_of('*') == std::string_view::npos;
     out.parts.emplace_back(is_any_names ? any_names : part);
   }

@@ -29,7 +29,7 @@ result<admin::invocations::page> read_invocations(const invocation_flags& flags)
   do {
     const auto page = of_bots::ask(flags, admin::invocations::list, request);
     if (!page)
-      return tl::make_unexpected(page.error());
+      return std::unexpected(page.error());
     out.invocations.insert(out.invocations.end(), page->invocations.begin(), page->invocations.end());
     out.now_ms = page->now_ms;
     out.after = page->after;
@@ -89,12 +89,12 @@ result<bool> kill_and_wait(const invocation_flags& flags, const admin::invocatio
       const auto ordered = of_bots::ask(flags, admin::bots::kill,
                                         {.user = id_of_actor(encoded_key(flags.user)).hex(), .invocation = target.id});
       if (!ordered && ordered.error().code != ec::not_found)
-        return tl::make_unexpected(ordered.error());
+        return std::unexpected(ordered.error());
     }
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
     const auto current = ask_invocation(flags, 0);
     if (!current && current.error().code != ec::not_found)
-      return tl::make_unexpected(current.error());
+      return std::unexpected(current.error());
     if (!current || current->invocation.id != target.id)
       return true;
     if (current->invocation.paused)
@@ -106,7 +106,7 @@ result<bool> kill_and_wait(const invocation_flags& flags, const admin::invocatio
 /// 0: there is none.
 result<std::uint64_t> find_letter_of(invocation_flags flags, const admin::invocations::entry& target) {
   flags.filter = {.state = "dead", .search = target.actor, .limit = UINT32_MAX};
-  return read_invocations(flags).map([&](const admin::invocations::page& page) {
+  return read_invocations(flags).transform([&](const admin::invocations::page& page) {
     const auto found = std::ranges::find_if(
         page.invocations, [&](const auto& each) { return each.actor == target.actor && each.id == target.id; });
     return found == page.invocations.end() ? 0 : found->letter.value_or(0);

@@ -15,7 +15,7 @@ result<nlohmann::json> read_letters(const of_bots::bot_flags& flags, std::uint64
   for (auto out = nlohmann::json::array();;) {
     const auto page = of_bots::ask(flags, admin::bots::dead_letters, {.from = from});
     if (!page)
-      return tl::make_unexpected(page.error());
+      return std::unexpected(page.error());
     if (page->empty())
       return out;
     out.insert(out.end(), page->raw.begin(), page->raw.end());
@@ -151,7 +151,7 @@ int order_all_letters(const of_bots::bot_flags& flags, const common_flags& commo
     } else if (said.error().code != ec::not_found) {
       const auto progress = "; " + std::to_string(tally.processed) + " of " + std::to_string(raw->size()) +
                             " dead letters were processed";
-      return report(fail(said.error(), said.error().context + progress).value(), common);
+      return report(fail(said.error(), said.error().context + progress).error(), common);
     }
   }
   print_tally(tally, flags.bot, common, retries);

@@ -45,7 +45,7 @@ nlohmann::json json_of_move(const move_outcome& outcome) {
 }
 
 result<std::vector<admin::bots::release_entry>> find_other_pins(const bot_flags& flags) {
-  return ask(flags, admin::bots::releases).map([](std::vector<admin::bots::release_entry> releases) {
+  return ask(flags, admin::bots::releases).transform([](std::vector<admin::bots::release_entry> releases) {
     std::erase_if(releases, [](const auto& each) { return each.runs || each.pinned == 0; });
     return releases;
   });

@@ -60,7 +60,7 @@ int query_as_operator(const query_flags& flags, const common_flags& common) {
     if (!is_clean_text(as_bytes(*each), SIZE_MAX))
       return report({ec::configuration, "the actor, name and text of a query must be UTF-8 text"}, common);
   const auto actor = flags.actor.starts_with(of_user)
-                         ? home::find(common.home).resolve(flags.actor.substr(of_user.size())).map(actor_of_user)
+                         ? home::find(common.home).resolve(flags.actor.substr(of_user.size())).transform(actor_of_user)
                          : encoded_key(flags.actor);
   const auto said = actor.and_then([&](const std::string& found) {
     return of_bots::ask(flags.bot, admin::bots::query, {.actor = found, .name = flags.name, .text = flags.text});

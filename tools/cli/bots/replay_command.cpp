@@ -115,11 +115,11 @@ result<where> open(const replay_flags& flags, const common_flags& common) {
   const bool is_actor = flags.user.find('/') != std::string::npos;
   auto user = is_actor ? id_of_actor(encoded_key(flags.user)) : home::find(common.home).resolve(flags.user);
   if (!user)
-    return tl::make_unexpected(user.error());
+    return std::unexpected(user.error());
   const bool is_encrypted = storage::environment::encrypted(flags.data).value_or(false);
   auto store = open_store(flags.data, common);
   if (!store)
-    return tl::make_unexpected(store.error());
+    return std::unexpected(store.error());
   const auto bot = storage::find_bot_named((*store)->read(), flags.bot);
   if (!bot)
     return fail(ec::not_found, "no bot " + flags.bot + " in " + flags.data);

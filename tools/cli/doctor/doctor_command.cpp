@@ -52,9 +52,9 @@ status unlock_as_the_node(node_settings& settings) {
   if (file == "-" || file.starts_with("/run/credentials/") || !holds_data_key(settings.data))
     return {};
   const auto with = read_operator_key(file, "passphrase of " + settings.data.string());
-  auto key = with ? open_data_key(settings.data, *with) : tl::make_unexpected(with.error());
+  auto key = with ? open_data_key(settings.data, *with) : std::unexpected(with.error());
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   settings.encrypted_by = std::move(*key);
   return {};
 }
@@ -90,7 +90,7 @@ int examine_machine(node_settings settings, const doctor_flags& flags, const com
   ::signal(SIGPIPE, SIG_IGN);
   std::shared_ptr<const data_key> encrypted_by;
   auto facts = gather_facts(settings, [&](node_settings& unlocked) {
-    return unlock_as_the_node(unlocked).map([&] { encrypted_by = unlocked.encrypted_by; });
+    return unlock_as_the_node(unlocked).transform([&] { encrypted_by = unlocked.encrypted_by; });
   });
   if (!facts)
     return report(facts.error(), common);
@@ -149,7 +149,7 @@ void add_doctor_command(CLI::App& app, invocation& call) {
     for_yourself.listen.ws = "127.0.0.1:8083";
     const auto environment = signet_environment();
     auto settings = flags->config.empty()
-                      ? apply_environment(for_yourself, environment).map([&] { return for_yourself; })
+                      ? apply_environment(for_yourself, environment).transform([&] { return for_yourself; })
                       : load_settings(flags->config, flags->name, environment);
     call.code = settings ? examine_machine(std::move(*settings), *flags, call.flags) : report(settings.error(), call.flags);
   });

@@ -201,7 +201,7 @@ void ask_store_and_keys(const node_settings& settings, const status& unlocked, m
   }
   const auto founded = storage::replica_store::founded(settings.data, settings.encrypted_by);
   if (!founded) {
-    ask("store", tl::make_unexpected(founded.error()));
+    ask("store", std::unexpected(founded.error()));
   } else if (*founded) {
     struct stat about {};
     if (::stat((settings.data / "data.mdb").c_str(), &about) == 0)
@@ -213,9 +213,9 @@ void ask_store_and_keys(const node_settings& settings, const status& unlocked, m
     out.founded = *founded;
   const auto keys = gather_keys(settings.keys());
   if (keys || keys.error().code != ec::not_found)
-    ask("keys", keys ? status{} : tl::make_unexpected(keys.error()), "only " + out.user + " can read them");
+    ask("keys", keys ? status{} : std::unexpected(keys.error()), "only " + out.user + " can read them");
   else if (out.founded.value_or(false))
-    ask("keys", tl::make_unexpected(keys.error()));
+    ask("keys", std::unexpected(keys.error()));
 }
 
 void ask_certificate(const node_settings& settings, machine_facts& out) {
@@ -223,7 +223,7 @@ void ask_certificate(const node_settings& settings, machine_facts& out) {
     return;
   const auto tls = tls_context::load(settings.listen.certificate, settings.listen.key);
   if (!tls) {
-    out.answers.push_back({"certificate", tl::make_unexpected(tls.error()), {}});
+    out.answers.push_back({"certificate", std::unexpected(tls.error()), {}});
     return;
   }
   const auto* certificate = SSL_CTX_get0_certificate((*tls)->native());
@@ -241,8 +241,8 @@ void ask_peers(const node_settings& settings, machine_facts& out) {
   if (!own || own->link.empty() || !fs::exists(settings.data / "keys" / "link.seed", none))
     return;
   const auto key = load_link_key(settings);
-  const auto tls = key ? link_tls::make(*key) : tl::make_unexpected(key.error());
-  out.answers.push_back({"link", tls ? status{} : tl::make_unexpected(tls.error()), "this node has the key that the file names"});
+  const auto tls = key ? link_tls::make(*key) : std::unexpected(key.error());
+  out.answers.push_back({"link", tls ? status{} : std::unexpected(tls.error()), "this node has the key that the file names"});
   if (!tls)
     return;
   for (const auto& each : settings.nodes)
@@ -288,7 +288,7 @@ result<machine_facts> gather_facts(node_settings settings, const unlock_data_dir
     out.foreign_files = find_foreign_files(place, user);
   out.ports = try_ports(settings);  // who holds them, root knows best
   if (auto taken = take_rights_of(user); !taken)
-    return tl::make_unexpected(taken.error());
+    return std::unexpected(taken.error());
 
   out.hidden = !out.stands && ::access(place.c_str(), X_OK) != 0;
   const auto unlocked = unlock(settings);
@@ -298,7 +298,7 @@ result<machine_facts> gather_facts(node_settings settings, const unlock_data_dir
   if (out.status || out.hidden)  // perhaps its node runs, and has them
     out.ports.clear();
   for (auto& each : out.ports)
-    each.problem = parse_listener(each.address).map(try_listening).value_or(EADDRNOTAVAIL);
+    each.problem = parse_listener(each.address).transform(try_listening).value_or(EADDRNOTAVAIL);
   look_at_directory(place, out);
   ask_store_and_keys(settings, unlocked, out);
   ask_certificate(settings, out);

@@ -51,7 +51,7 @@ status print_account_change(const nlohmann::json& outcome, const std::string& he
 result<account_config_ptr> save_checked_account(const gateway_home& files, const std::string& name,
                                                 account_settings settings) {
   return gateway::check_account(name, std::move(settings)).and_then([&](const account_config_ptr& account) {
-    return files.save(*account).map([&] { return account; });
+    return files.save(*account).transform([&] { return account; });
   });
 }
 
@@ -64,17 +64,17 @@ status add_account(const account_command_flags& flags, const common_flags& commo
   auto settings = owner.and_then(
       [&](const known_names& names) { return draft_account(flags.name, flags.account, names, password); });
   if (!settings)
-    return tl::make_unexpected(settings.error());
+    return std::unexpected(settings.error());
   auto access = find_node_access(flags.trust, common);
   const auto held = access.and_then([&](const gateway::node_access&) { return files.lock_accounts(); });
   if (!held)
-    return tl::make_unexpected(held.error());
+    return std::unexpected(held.error());
   const auto who =
       check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
         return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
       });
   if (!who)
-    return tl::make_unexpected(who.error());
+    return std::unexpected(who.error());
   settings->permalink = who->who().hex();
   nlohmann::json outcome{{"name", flags.name}, {"permalink", settings->permalink}, {"password", password}};
   if (!settings->webhook_secret.empty())
@@ -106,14 +106,14 @@ status set_account(const account_command_flags& flags, const common_flags& commo
   const auto held = lock_existing_account(files, flags.name);
   const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
   if (!before)
-    return tl::make_unexpected(before.error());
+    return std::unexpected(before.error());
   const auto after =
       known_names::read(files.owner())
           .and_then(
               [&](const known_names& owner) { return apply_account_flags(flags.account, owner, (*before)->settings); })
           .and_then([&](const account_settings& changed) { return gateway::check_account(flags.name, changed); });
   if (!after)
-    return tl::make_unexpected(after.error());
+    return std::unexpected(after.error());
   const auto& settings = (*after)->settings;
   nlohmann::json outcome{{"name", flags.name}, {"permalink", settings.permalink}};
   if (!settings.webhook_secret.empty() && settings.webhook_secret != (*before)->settings.webhook_secret)
@@ -128,7 +128,7 @@ status replace_account_password(const account_command_flags& flags, const common
   const auto held = lock_existing_account(files, flags.name);
   const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
   if (!before)
-    return tl::make_unexpected(before.error());
+    return std::unexpected(before.error());
   auto settings = (*before)->settings;
   const nlohmann::json outcome{{"name", flags.name}, {"password", gateway::set_new_password(settings)}};
   return save_checked_account(files, flags.name, settings).and_then([&](const account_config_ptr&) {

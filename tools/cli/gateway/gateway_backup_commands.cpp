@@ -19,7 +19,7 @@ struct key_backup_flags {
 /// Returns where the backup is.
 result<std::string> store_accounts(const gateway::gateway_home& files, const std::string& to, bytes_view document) {
   if (!storage::is_backup_target(to))
-    return write_secret_file(std::filesystem::absolute(to), document).map([&] { return to; });
+    return write_secret_file(std::filesystem::absolute(to), document).transform([&] { return to; });
   return storage::backup_target::open(to).and_then([&](const storage::backup_target& target) {
     return files.load_key().and_then([&](const signing_key& own) {
       return gateway::add_backup(target, own.public_half(), document, print_warning);
@@ -32,7 +32,7 @@ int back_up_accounts(const key_backup_flags& flags, const common_flags& common) 
   const auto key = read_operator_key(flags.passphrase_file, "passphrase of " + flags.file, true);
   // The gateway's key identifies its series of backups, so it must exist before the first one is gathered.
   const auto ready = key.and_then([&](const auto&) {
-    return storage::is_backup_target(flags.file) ? files.load_key().map([](const auto&) {}) : status{};
+    return storage::is_backup_target(flags.file) ? files.load_key().transform([](const auto&) {}) : status{};
   });
   const auto accounts = ready.and_then([&] { return gateway::gather_accounts(files); });
   if (accounts && accounts->count == 0)

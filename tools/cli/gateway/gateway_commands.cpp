@@ -13,17 +13,17 @@ result<gateway::node_access> find_node_access(const tls_trust& trust, const comm
   out.options.packet_bytes_max = 384 * 1024;
   for (const auto& url : out.urls)
     if (const auto parsed = parse_node_url(url); !parsed)
-      return tl::make_unexpected(parsed.error());
+      return std::unexpected(parsed.error());
   return out.home.make_directories()
       .and_then([&] { return out.home.adopt_pins(out.urls); })
       .and_then([&] { return use_gateway_key(out); })
-      .map([&] { return out; });
+      .transform([&] { return out; });
 }
 
 result<home::lock> lock_existing_account(const gateway::gateway_home& files, const std::string& name) {
   const auto known = files.load(name);
   if (!known && known.error().code == ec::not_found)
-    return tl::make_unexpected(known.error());
+    return std::unexpected(known.error());
   return files.lock_accounts();
 }
 

@@ -126,11 +126,11 @@ error at_place(const std::string& place, error problem) {
 result<std::vector<device_row>> read_device_file(const std::string& file, const account_flags& defaults) {
   const auto text = read_saved_text(file, 32 << 20);
   if (!text)
-    return tl::make_unexpected(text.error());
+    return std::unexpected(text.error());
   const auto table = gateway::parse_csv(as_text(*text), "name");
   const auto columns = table.and_then(read_headings);
   if (!columns)
-    return tl::make_unexpected(at_place(file, columns.error()));
+    return std::unexpected(at_place(file, columns.error()));
   std::vector<device_row> out;
   std::map<std::string, std::size_t> lines;
   for (const auto& row : table->rows) {
@@ -144,7 +144,7 @@ result<std::vector<device_row>> read_device_file(const std::string& file, const 
       read = fail(ec::configuration, harmless(device.name) + " is also on line " + std::to_string(lines[device.name]) +
                                          "; give each device its own name");
     if (!read)
-      return tl::make_unexpected(at_place(device.place, read.error()));
+      return std::unexpected(at_place(device.place, read.error()));
   }
   return out;
 }

@@ -38,10 +38,10 @@ result<gateway::hook_settings> draft_hook(const hook_flags& flags, const gateway
       .and_then([&] {
         return gateway::peer_names{files.owner().directory()}.find_recipient(account, flags.to.substr(0, slash));
       })
-      .map_error([](const error& why) {
+      .transform_error([](const error& why) {
         return error{ec::configuration, why.context};
       })
-      .map([&](const permalink& bot) {
+      .transform([&](const permalink& bot) {
         out.bot = bot.hex();
         return out;
       });
@@ -59,7 +59,7 @@ result<std::string> change_hook(const hook_flags& flags, const gateway::gateway_
     hooks.erase(known);
     return "";
   }
-  return draft_hook(flags, files, account).map([&](gateway::hook_settings hook) {
+  return draft_hook(flags, files, account).transform([&](gateway::hook_settings hook) {
     if (known == hooks.end())
       return "/hooks/" + flags.account + "/" +
              gateway::set_new_hook_secret(account, hooks.emplace_back(std::move(hook)));
@@ -73,10 +73,10 @@ status run_hook_command(const hook_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   const auto held = lock_existing_account(files, flags.account);
   auto account = held.and_then([&](const home::lock&) { return files.load(flags.account); })
-                     .map([](const gateway::account_config_ptr& loaded) { return *loaded; });
+                     .transform([](const gateway::account_config_ptr& loaded) { return *loaded; });
   const auto path =
       account.and_then([&](gateway::account_config& loaded) { return change_hook(flags, files, loaded); });
-  return path.and_then([&](const std::string&) { return files.save(*account); }).map([&] {
+  return path.and_then([&](const std::string&) { return files.save(*account); }).transform([&] {
     if (common.json)
       print({{"name", flags.account}, {"hook", flags.name}, {"path", path->empty() ? nullptr : nlohmann::json(*path)}});
     else if (path->empty())

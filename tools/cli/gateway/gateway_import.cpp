@@ -29,7 +29,7 @@ status for_each_device(std::span<new_device> devices, const std::function<status
     for (auto i = next++; i < devices.size(); i = next++)
       if (const auto done = work(devices[i]); !done) {
         next = devices.size();
-        return tl::make_unexpected(at_place(devices[i].row.place, done.error()));
+        return std::unexpected(at_place(devices[i].row.place, done.error()));
       }
     return {};
   };
@@ -72,7 +72,7 @@ private:
       }
       auto left = check_free_account_name(access_.home, owner_, row.name);
       if (!left)
-        return tl::make_unexpected(at_place(row.place, left.error()));
+        return std::unexpected(at_place(row.place, left.error()));
       devices_.push_back({row, std::move(*left)});
     }
     return {};
@@ -93,7 +93,7 @@ private:
     for (auto& each : devices_) {
       auto settings = draft_account(each.row.name, each.row.flags, owner_, each.password);
       if (!settings)
-        return tl::make_unexpected(at_place(each.row.place, settings.error()));
+        return std::unexpected(at_place(each.row.place, settings.error()));
       each.settings = std::move(*settings);
       each.settings.permalink = owner_.permalinks.at(each.row.name).hex();
     }
@@ -103,7 +103,7 @@ private:
   status make_identity(new_device& of) const {
     if (of.identity)
       return {};
-    return access_.home.identities(of.row.name).make_identity(of.row.name).map([&](own_identity made) {
+    return access_.home.identities(of.row.name).make_identity(of.row.name).transform([&](own_identity made) {
       of.identity = std::move(made);
     });
   }
@@ -132,7 +132,7 @@ private:
         return status{};
       return gateway::check_account(each.row.name, each.settings)
           .and_then([&](const gateway::account_config_ptr& account) { return access_.home.save(*account); })
-          .map([&] { ++added_; });
+          .transform([&] { ++added_; });
     };
     const auto saved = owner_.where.set_aliases(aliases).and_then([&] { return write_passwords(group); }).and_then([&] {
       return for_each_device(group, save);
@@ -147,7 +147,7 @@ private:
       return fail(ec::configuration, "--passwords must name another file than --csv");
     std::vector<password_row> planned;
     std::ranges::transform(devices_, std::back_inserter(planned), &new_device::secrets);
-    return password_file::open(request_.passwords, planned).map([&](password_file opened) {
+    return password_file::open(request_.passwords, planned).transform([&](password_file opened) {
       passwords_ = std::move(opened);
     });
   }

@@ -18,7 +18,7 @@ struct inspection_flags {
 };
 
 status print_gateway_key(const inspection_flags&, const common_flags& common) {
-  return find_gateway_home(common).load_key().map([&](const signing_key& key) {
+  return find_gateway_home(common).load_key().transform([&](const signing_key& key) {
     common.json ? print({{"key", key.public_half().hex()}}) : void(std::cout << key.public_half().hex() << "\n");
   });
 }
@@ -64,7 +64,7 @@ status check_gateway_store(const inspection_flags& flags, const common_flags& co
   if (repairs)
     found = gateway::repair_store(files.store());
   if (!found)
-    return tl::make_unexpected(found.error());
+    return std::unexpected(found.error());
   print_store_report(files, *found, repairs, common);
   if (found->damaged.empty() || repairs)
     return {};
@@ -92,8 +92,8 @@ void print_refused(const std::string& account, const gateway::refused_publish& w
 status list_refused(const inspection_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   if (const auto account = files.load(flags.name); !flags.name.empty() && !account)
-    return tl::make_unexpected(account.error());
-  return gateway::open_store_to_read(files.store()).map([&](const auto& store) {
+    return std::unexpected(account.error());
+  return gateway::open_store_to_read(files.store()).transform([&](const auto& store) {
     const auto accounts = gateway::read_stored_accounts(store->read());
     std::size_t count = 0;
     for (const auto& account : accounts) {

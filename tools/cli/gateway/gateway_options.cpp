@@ -40,7 +40,7 @@ status pin_peer_name(const std::string& peer, const known_names& owner, account_
     return {};
   const auto who = owner.resolve(peer);
   if (!who)
-    return in.names.contains(peer) ? status{} : tl::make_unexpected(who.error());
+    return in.names.contains(peer) ? status{} : std::unexpected(who.error());
   if (!gateway::is_account_name(peer))
     return fail(ec::configuration,
                 "the name \"" + peer + "\" cannot be used by an account; use the permalink " + who->hex());
@@ -104,7 +104,7 @@ status apply_peer_flags(const account_flags& flags, const known_names& owner, ac
   }
   for (const auto& each : flags.receive) {
     const auto added = parse_receive_mapping(each).and_then([&](const topic_mapping& mapping) {
-      return pin_peer_name(mapping.peer, owner, to).map([&] { add_receive_mapping(mapping, to); });
+      return pin_peer_name(mapping.peer, owner, to).transform([&] { add_receive_mapping(mapping, to); });
     });
     if (!added)
       return added;
@@ -136,7 +136,7 @@ CLI::Option* add_repeatable_option(CLI::App& command, const std::string& name, s
 } // namespace
 
 result<known_names> known_names::read(const client_core::home& from) {
-  return from.read_aliases().map([&](std::map<std::string, permalink> aliases) {
+  return from.read_aliases().transform([&](std::map<std::string, permalink> aliases) {
     known_names out{from, from.names(), std::move(aliases)};
     for (const auto& each : out.identities)
       if (const auto own = from.load(each))
@@ -206,7 +206,7 @@ result<account_settings> apply_account_flags(const account_flags& flags, const k
   if (flags.callbacks)
     to.callbacks = true;
   to.max_delivery_bytes = flags.max_delivery_bytes.value_or(to.max_delivery_bytes);
-  return apply_peer_flags(flags, owner, to).and_then([&] { return apply_webhook_flags(flags, to); }).map([&] {
+  return apply_peer_flags(flags, owner, to).and_then([&] { return apply_webhook_flags(flags, to); }).transform([&] {
     return to;
   });
 }

@@ -47,7 +47,7 @@ result<std::string> password_file::adopt(std::string_view text, std::span<const 
     return std::string{};
   const auto table = gateway::parse_csv(text, "name");
   if (!table)
-    return tl::make_unexpected(table.error());
+    return std::unexpected(table.error());
   const bool has_webhooks = !std::ranges::all_of(planned, &std::string::empty, &password_row::webhook_secret);
   columns_.assign(table->headings.cells.size(), nullptr);
   for (const auto& [heading, content, is_needed] : {std::tuple{"name", &password_row::name, true},
@@ -81,7 +81,7 @@ result<password_file> password_file::open(const std::string& path, std::span<con
     return fail(ec::configuration, path + " is not a regular file; leave out --passwords to print the passwords");
   const auto content = read_to_end(out.file_.get(), path, file_bytes_max);
   if (!content)
-    return tl::make_unexpected(content.error());
+    return std::unexpected(content.error());
   const auto kept = out.adopt(as_text(*content), planned);
   if (!kept)
     return fail(kept.error(), path + ": " + kept.error().context);
@@ -91,7 +91,7 @@ result<password_file> password_file::open(const std::string& path, std::span<con
     return fail_with_errno("cannot open " + path, failed.value());
   if (*kept != as_text(*content)) {
     if (auto written = write_file(target, as_bytes(*kept), true); !written)
-      return tl::make_unexpected(written.error());
+      return std::unexpected(written.error());
     out.file_ = open_file();
     if (!out.file_)
       return fail_with_errno("cannot open " + path, errno);
@@ -100,7 +100,7 @@ result<password_file> password_file::open(const std::string& path, std::span<con
     print_warning("warning: other users can read " + path + ", and its mode cannot be changed");
   }
   out.size_ = kept->size();
-  return sync_directory(target.parent_path()).map([&] { return std::move(out); });
+  return sync_directory(target.parent_path()).transform([&] { return std::move(out); });
 }
 
 std::string password_file::format(const password_row& row) const {

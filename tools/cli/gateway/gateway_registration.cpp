@@ -17,10 +17,10 @@ result<std::optional<own_identity>> check_free_account_name(const gateway_home& 
     return fail(ec::already_exists, "the account " + name + " exists; change it with signet gateway set " + name +
                                         ", or get a new password with: signet gateway password " + name);
   else if (known.error().code != ec::not_found)
-    return tl::make_unexpected(known.error());
+    return std::unexpected(known.error());
   const auto left = files.identities(name).load(name);
   if (!left && left.error().code != ec::not_found)
-    return tl::make_unexpected(left.error());
+    return std::unexpected(left.error());
   if (std::ranges::count(owner.identities, name) > 0)
     return fail(ec::already_exists, name + " is an identity in " + owner.where.directory().string() +
                                         ", and an account needs an identity of its own; choose another name");
@@ -42,7 +42,7 @@ result<account_settings> draft_account(const std::string& name, const account_fl
   password = gateway::set_new_password(settings);
   return apply_account_flags(flags, owner, settings)
       .and_then([&](const account_settings& changed) { return gateway::check_account(name, changed); })
-      .map([](const account_config_ptr& account) { return account->settings; });
+      .transform([](const account_config_ptr& account) { return account->settings; });
 }
 
 status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
@@ -50,13 +50,13 @@ status publish_account(const gateway::node_access& access, const own_identity& w
   const home where{access.home.identities(who.name)};
   const auto node = connect_to_any(where, who, access.options, common);
   if (!node)
-    return tl::make_unexpected(node.error());
+    return std::unexpected(node.error());
   const auto done = publish_missing(**node, who)
                         .and_then([&](const client::identity_answer&) {
                           return note_how_it_reads(who, privacy == "off" ? reads_with::no_key : reads_with::signet);
                         })
                         .and_then([&] { return announce_encryption_key(where, who, **node); })
-                        .map_error([](error problem) {
+                        .transform_error([](error problem) {
                           problem.context += "; the account is not saved, so run this command again";
                           return problem;
                         });

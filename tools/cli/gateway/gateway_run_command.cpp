@@ -42,7 +42,7 @@ CLI::Validator listener_address() {
 result<gateway::backup_plan> backup_plan_from(const gateway_run_flags& flags) {
   if (flags.backup.empty())
     return gateway::backup_plan{};
-  return read_operator_key(flags.backup_passphrase_file, "passphrase of the backups").map([&](operator_key key) {
+  return read_operator_key(flags.backup_passphrase_file, "passphrase of the backups").transform([&](operator_key key) {
     return gateway::backup_plan{flags.backup, std::make_shared<const operator_key>(std::move(key)),
                                 std::chrono::seconds{flags.backup_interval_s}};
   });
@@ -57,8 +57,8 @@ result<gateway::gateway_settings> gateway_settings_from(const gateway_run_flags&
   const bool has_listener = has_tls || !flags.mqtt.empty() || !flags.ws.empty() || !flags.http.empty();
   const auto backup = backup_plan_from(flags);
   if (!backup)
-    return tl::make_unexpected(backup.error());
-  return find_node_access(flags.trust, common).map([&](gateway::node_access access) {
+    return std::unexpected(backup.error());
+  return find_node_access(flags.trust, common).transform([&](gateway::node_access access) {
     return gateway::gateway_settings{.access = std::move(access),
                                      .mqtt = has_listener ? flags.mqtt : loopback_port(gateway_mqtt_port),
                                      .mqtts = flags.mqtts,

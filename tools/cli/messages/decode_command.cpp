@@ -110,7 +110,7 @@ int decode(const message_flags& flags, const common_flags& common) {
   std::array<char, 65'536> buffer;
   for (ssize_t size = 0; (size = ::read(STDIN_FILENO, buffer.data(), buffer.size())) != 0;) {
     if (size < 0)
-      return report(io_failure("reading standard input").value(), common);
+      return report(io_failure("reading standard input").error(), common);
     const std::string_view chunk{buffer.data(), static_cast<std::size_t>(size)};
     const auto data = flags.hex ? read_hex_chunk(chunk, digits) : to_bytes(as_bytes(chunk));
     if (!data)

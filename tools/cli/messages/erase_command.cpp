@@ -50,7 +50,7 @@ int erase(const message_flags& flags, const common_flags& common) {
   if (const auto noted = flags.whole_inbox ? status{} : note_unsent(*own, which, log_index{flags.index}); !noted)
     return report(fail(noted.error(), "the message is erased, but this home could send it again after a restore: " +
                                           noted.error().context)
-                      .value(),
+                      .error(),
                   common);
   if (*erased == erasure_outcome::pruned)
     std::cerr << "signet: warning: the nodes had already deleted this message, and no longer know whether it was read. "

@@ -21,7 +21,7 @@ int report_lie(const std::string& what, const common_flags& common) {
 
 /// Fails if the node does not answer, or has reported that it has no majority.
 status check_node(client& node, const own_identity& who) {
-  auto health = node.lookup(who.who()).map([](const client::identity_answer&) {});
+  auto health = node.lookup(who.who()).transform([](const client::identity_answer&) {});
   while (const auto notice = health ? node.take_queued(session_topic) : std::nullopt)
     health = check_notice(notice->payload);
   return health;
@@ -65,7 +65,7 @@ private:
     auto reader = inbox_reader::subscribe(where_, who_, node,
                                           {.announces_key = flags_.privacy != "off", .from = out_.resume(), .warn = print_warning});
     if (!reader)
-      return has_subscribed_ ? tl::make_unexpected(reader.error()) : stop_with(report(reader.error(), common_));
+      return has_subscribed_ ? std::unexpected(reader.error()) : stop_with(report(reader.error(), common_));
     if (std::exchange(has_subscribed_, true))
       print_warning("reconnected");
     warnings_.reset();
@@ -78,7 +78,7 @@ private:
       reader->maintain_keys(out_.read_up_to());
       const auto got = node.next(in(wait));
       if (!got)
-        return tl::make_unexpected(got.error());
+        return std::unexpected(got.error());
       if (!*got && !flags_.follow)
         break;
       if (auto handled = *got ? handle(**got, node, *reader, files) : node.poll(); !handled)
@@ -113,7 +113,7 @@ private:
     if (flags_.follow) {
       // The code io also stands for a local disk, so only the state of the node tells whether a retry can help.
       if (problem.code != ec::io && is_transient(problem.code))
-        return tl::make_unexpected(problem);
+        return std::unexpected(problem);
       if (auto health = check_node(node, who_); !health)
         return health;
     }

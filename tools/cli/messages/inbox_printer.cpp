@@ -40,7 +40,7 @@ status inbox_printer::print_entry(const delivered_message& message, inbox_reader
   }
   const auto opened = reader.open(message);
   if (!opened)
-    return tl::make_unexpected(opened.error());
+    return std::unexpected(opened.error());
   saved_file file;
   if (const auto metadata = flags_.save.empty() ? std::nullopt : opened->attachment()) {
     // A failure that may pass stops the command here. A permanent one must not block the inbox.

@@ -58,7 +58,7 @@ status line_reader::fill(std::chrono::milliseconds timeout) {
 
 result<std::vector<std::string>> line_reader::read(std::chrono::milliseconds timeout) {
   if (const auto filled = fill(timeout); !filled)
-    return tl::make_unexpected(filled.error());
+    return std::unexpected(filled.error());
   const auto size = has_ended_ ? pending_.size() : pending_.rfind('\n') + 1;
   if (size == 0 && pending_.size() >= pending_input_bytes_max)
     return fail(ec::too_large, "line " + std::to_string(splitter_.line_count() + 1) + " of standard input exceeds " +

@@ -70,10 +70,10 @@ result<std::vector<std::string>> texts_of(const message_flags& flags) {
         R"(there is no TEXT, and standard input would be ignored. Give - to send standard input, or "" to send an empty message)");
   const auto input = input_of(flags);
   if (!input)
-    return tl::make_unexpected(input.error());
+    return std::unexpected(input.error());
   const auto once = flags.lines ? line_splitter{flags.type == "text"}.split(*input) : std::vector{*input};
   if (!once)
-    return tl::make_unexpected(once.error());
+    return std::unexpected(once.error());
   if (const auto count_max = repeated_bytes_max / (input->size() + (once->size() + 1) * sizeof(std::string));
       flags.count > count_max)
     return fail(ec::too_large,

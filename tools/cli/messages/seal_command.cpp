@@ -96,7 +96,7 @@ int make(const seal_flags& flags, const common_flags& common) {
   if (!named)
     return report(named.error(), common);
   const auto place = named->message ? find_by_link(**store, *named->message, named->index) : find_by_index(**store, *named->index, flags);
-  const auto made = place ? wait_for_seal(**store, *place, flags.wait_s) : tl::make_unexpected(place.error());
+  const auto made = place ? wait_for_seal(**store, *place, flags.wait_s) : std::unexpected(place.error());
   if (!made)
     return report(made.error(), common);
   print_document(storage::to_json(*made), common);
@@ -134,7 +134,7 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
   if (!node)
     return report(node.error(), common);
   const auto answer = ask(**node, seal_request{log_index{*named->index}, named->message}, flags.wait_s);
-  const auto made = answer ? storage::read_seal(*answer) : tl::make_unexpected(answer.error());
+  const auto made = answer ? storage::read_seal(*answer) : std::unexpected(answer.error());
   if (!made)
     return report(made.error(), common);
   (*node)->leave();
@@ -150,7 +150,7 @@ int ask_for_seal(const seal_flags& flags, const common_flags& common) {
 result<std::optional<tree_head>> read_kept(const std::string& file) {
   if (file.empty())
     return std::optional<tree_head>{};
-  return read_kept_head(file).map([](const tree_head& kept) { return std::optional{kept}; });
+  return read_kept_head(file).transform([](const tree_head& kept) { return std::optional{kept}; });
 }
 
 int ask_for_head(const seal_flags& flags, const common_flags& common) {
@@ -161,7 +161,7 @@ int ask_for_head(const seal_flags& flags, const common_flags& common) {
   if (!node)
     return report(node.error(), common);
   const auto answer = ask(**node, consistency_request{*kept ? (*kept)->size : 0}, flags.wait_s);
-  const auto grown = answer ? storage::read_consistency_proof(*answer) : tl::make_unexpected(answer.error());
+  const auto grown = answer ? storage::read_consistency_proof(*answer) : std::unexpected(answer.error());
   if (!grown)
     return report(grown.error(), common);
   (*node)->leave();
@@ -192,9 +192,9 @@ int verify_consistency(const seal_flags& flags, const result<bytes>& text, std::
   const auto kept = read_kept(flags.since);
   if (!kept)
     return report(kept.error(), common);
-  const auto read = text ? storage::read_consistency_proof(as_text(*text)) : tl::make_unexpected(text.error());
+  const auto read = text ? storage::read_consistency_proof(as_text(*text)) : std::unexpected(text.error());
   if (!read)
-    return report(fail(read.error(), flags.file + ": " + read.error().context).value(), common);
+    return report(fail(read.error(), flags.file + ": " + read.error().context).error(), common);
   if (const auto good = signet::verify(*read, *kept, trusted); !good)
     return report(good.error(), common);
   if (common.json)
@@ -219,9 +219,9 @@ int verify(const seal_flags& flags, const common_flags& common) {
   const auto text = read_saved_text(flags.file, storage::seal_bytes_max);
   if (!flags.since.empty())
     return verify_consistency(flags, text, trusted, common);
-  const auto read = text ? storage::read_seal(as_text(*text)) : tl::make_unexpected(text.error());
+  const auto read = text ? storage::read_seal(as_text(*text)) : std::unexpected(text.error());
   if (!read)
-    return report(fail(read.error(), flags.file + ": " + read.error().context).value(), common);
+    return report(fail(read.error(), flags.file + ": " + read.error().context).error(), common);
   if (const auto good = signet::verify(*read, trusted); !good)
     return report(good.error(), common);
   if (common.json)

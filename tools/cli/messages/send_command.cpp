@@ -39,7 +39,7 @@ result<message_flags> upload_for(const home& where, const correspondence& betwee
   const auto texts = readers.and_then([&](const auto&) { return texts_of(flags); });
   auto files = make_file_transfer(where, between.who, options_from(flags, common), common);
   return texts.and_then([&](const auto&) { return files.upload(flags.file, !readers->empty()); })
-    .map([&](attachment_metadata metadata) {
+    .transform([&](attachment_metadata metadata) {
       // The text has been read, and standard input cannot be read twice.
       metadata.text = texts->front();
       flags.text.clear();

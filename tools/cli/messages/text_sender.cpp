@@ -61,7 +61,7 @@ status text_sender::refresh_readers(client& node) {
   if (in({}) < readers_expire_at_)
     return {};
   return readers_for(where_, node, between_, flags_, privacy_warnings_.handler())
-      .map([&](std::vector<encryption_key> keys) {
+      .transform([&](std::vector<encryption_key> keys) {
         readers_ = std::move(keys);
         readers_expire_at_ = in(readers_lifetime);
       });
@@ -71,7 +71,7 @@ int text_sender::send_batch(lane_delivery& lane, std::span<const std::string> te
   const auto messages = lane.load().and_then([&] { return messages_of(flags_, texts); });
   std::optional<wall_ms> cluster_time;
   const auto find_time = [&](client& node) {
-    return node.cluster_time().map([&](wall_ms found) { cluster_time = found; });
+    return node.cluster_time().transform([&](wall_ms found) { cluster_time = found; });
   };
   const auto timed = messages.and_then([&](const auto& all) {
     return std::ranges::any_of(all, &unsigned_message::ttl_s) ? with_node(find_time) : status{};
@@ -81,7 +81,7 @@ int text_sender::send_batch(lane_delivery& lane, std::span<const std::string> te
   std::optional<lane_delivery::delivery_result> ended;
   const auto connected = with_node([&](client& node) {
     ended = lane.deliver(node);
-    return ended->stopped ? classify_stop(*ended->stopped).map([](const std::string&) {}) : status{};
+    return ended->stopped ? classify_stop(*ended->stopped).transform([](const std::string&) {}) : status{};
   });
   return ended ? report_delivery(*ended, common_) : report(connected.error(), common_);
 }

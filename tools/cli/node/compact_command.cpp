@@ -22,7 +22,7 @@ namespace {
 result<bool> is_upgraded(const storage::rewriting_options& of) {
   return storage::environment::open({.directory = of.data, .read_only = true, .encrypted_by = of.from},
                                     storage::all_tables())
-      .map([](const auto& store) { return storage::find_level(store->read()) > level_first; });
+      .transform([](const auto& store) { return storage::find_level(store->read()) > level_first; });
 }
 
 status compact_at_rest(const std::filesystem::path& data, const common_flags& common) {
@@ -55,7 +55,7 @@ status wait_for_node(const std::string& data, result<node_answer<admin::cluster:
   if (said && said->rows == 0)
     return fail(ec::unknown_outcome,
                 "the node has restarted or has not joined the cluster yet; its store is intact. Run the command again");
-  return said.map([](const auto&) {});
+  return said.transform([](const auto&) {});
 }
 
 /// The old file holds the keys of its rows until the node has overwritten it, which waits for processes that still read

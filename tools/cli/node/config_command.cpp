@@ -57,9 +57,10 @@ int show_config(const config_flags& flags, const common_flags& common) {
   const auto as_json = [](const node_settings& settings) {
     return parse_json(to_json_text(setting_entries(settings)));
   };
-  const auto all = flags.file.empty() ? ask_node(flags.data, admin::settings::show)
-                                      : read_answer<std::vector<admin::settings::entry>>(
-                                            load_settings(flags.file, flags.name, signet_environment()).map(as_json));
+  const auto all = flags.file.empty()
+                       ? ask_node(flags.data, admin::settings::show)
+                       : read_answer<std::vector<admin::settings::entry>>(
+                             load_settings(flags.file, flags.name, signet_environment()).transform(as_json));
   if (!all)
     return report(all.error(), common);
   if (common.json)

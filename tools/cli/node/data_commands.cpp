@@ -185,7 +185,7 @@ result<std::vector<storage::known_head>> read_heads(const std::vector<std::strin
 
 result<tree_head> read_kept_head(const std::string& file) {
   const auto text = read_saved_text(file, storage::seal_bytes_max);
-  auto kept = text ? storage::read_tree_head(as_text(*text)) : tl::make_unexpected(text.error());
+  auto kept = text ? storage::read_tree_head(as_text(*text)) : std::unexpected(text.error());
   return kept ? kept : fail(kept.error(), file + ": " + kept.error().context);
 }
 

@@ -34,7 +34,7 @@ std::string size_text(std::uint64_t count) {
 result<std::uint64_t> read_quota(const std::string& text) {
   if (text == "unlimited" || text == "default")
     return text == "default" ? 0 : quotas::unlimited;
-  return read_amount(text).map_error([](error why) {
+  return read_amount(text).transform_error([](error why) {
     why.context += ". A quota can also be unlimited or default";
     return why;
   });
@@ -61,7 +61,7 @@ struct member_run {
       if (!flags.who.empty()) {
         const auto who = home::find(common.home).resolve(flags.who);
         if (!who)
-          return tl::make_unexpected(who.error());
+          return std::unexpected(who.error());
         request.who = who->hex();
       }
     }
@@ -80,7 +80,7 @@ struct member_run {
     for (admin::roster::list_request request;;) {
       const auto page = ask_node(flags.data, admin::roster::list, request);
       if (!page)
-        return tl::make_unexpected(page.error());
+        return std::unexpected(page.error());
       if (!common.json && !request.after)
         std::cout << fmt::format(columns, "permalink", "sent", "sent size", "today", "today size", "inbox",
                                  "inbox size", "unread size", "status")
@@ -107,7 +107,7 @@ struct member_run {
   status admission() const {
     const auto said =
         flags.rule.empty() ? ask(admin::roster::show) : ask(admin::roster::admission, {.rule = flags.rule});
-    return said.map([&](const admin::roster::state& done) {
+    return said.transform([&](const admin::roster::state& done) {
       const auto& rule = done.admission;
       print_result({{"admission", rule}},
                    rule == "open" ? "open: anybody who can reach a node may join"
@@ -124,10 +124,10 @@ struct member_run {
       return fail(ec::configuration, "--word takes 10 to 64 characters from A-Z, a-z and 0-9, with optional dashes "
                                      "(write ue for ü); omit it for a random word");
     if (const auto url = parse_node_url(flags.url); !url && !flags.url.empty())
-      return tl::make_unexpected(url.error());
+      return std::unexpected(url.error());
     const auto for_ms = static_cast<std::uint64_t>(flags.days * 86'400'000);
     return ask(admin::roster::invite, {.invitation = invitation_hash(word).hex(), .for_ms = for_ms, .uses = flags.uses})
-        .map([&](const admin::roster::state& done) {
+        .transform([&](const admin::roster::state& done) {
           const auto number = done.number.value_or(0), ends_ms = done.ends_ms.value_or(0);
           const auto url = flags.url.empty() ? url_for_link(done.listening) : flags.url;
           const auto link = to_text({word, url, {*cluster_id::parse(done.cluster), *public_key::parse(done.node_key)}});
@@ -154,7 +154,7 @@ struct member_run {
   }
 
   status invitations() const {
-    return ask(admin::roster::show).map([&](const node_answer<admin::roster::state>& done) {
+    return ask(admin::roster::show).transform([&](const node_answer<admin::roster::state>& done) {
       if (common.json)
         return void(std::ranges::for_each(done.raw.at("invitations"), print));
       for (const auto& each : done.invitations)
@@ -168,7 +168,7 @@ struct member_run {
   template <class Request>
   status apply_change(const admin::endpoint<Request, admin::roster::state>& to, const std::string& outcome,
                       const Request& request = {}) const {
-    return ask(to, request).map([&, what = to.action](const admin::roster::state& done) {
+    return ask(to, request).transform([&, what = to.action](const admin::roster::state& done) {
       const auto index = done.index.value_or(0);
       print_result({{"done", what}, {"index", index}, {"admission", done.admission}},
                    fmt::format("{}, from log index {} on", outcome, index));
@@ -191,7 +191,7 @@ struct member_run {
     return apply_change(admin::roster::remove_gateway, "the gateway has the limits of any other client", {flags.key});
   }
   status gateways() const {
-    return ask(admin::roster::show).map([&](const admin::roster::state& done) {
+    return ask(admin::roster::show).transform([&](const admin::roster::state& done) {
       const auto keys = done.gateways.value_or(std::vector<std::string>{});
       for (const auto& each : keys)
         print_result({{"key", each}}, each);
@@ -210,11 +210,11 @@ struct member_run {
       if (const auto amount = read_quota(text))
         request.limits[i] = *amount;
       else if (!text.empty())
-        return tl::make_unexpected(amount.error());
+        return std::unexpected(amount.error());
     }
     const bool changes = std::ranges::any_of(request.limits, [](const auto& each) { return each.has_value(); });
     const auto said = changes ? ask(admin::roster::quota, request) : ask(admin::roster::show);
-    return said.map([&](const node_answer<admin::roster::state>& done) {
+    return said.transform([&](const node_answer<admin::roster::state>& done) {
       auto words = "quotas of " + (flags.who.empty() ? "everybody" : flags.who);
       for (const auto& [name, amount] : done.quotas)
         words += fmt::format("\n  {:<18}{}", name,

@@ -82,7 +82,7 @@ int look(const monitor_flags& flags, const common_flags& common) {
   if (!node)
     return report(node.error(), common);
   const auto may = subscribe(**node, flags, common, {flags.metrics ? metrics_topic : status_topic});
-  const auto picture = may ? next_report(**node) : tl::make_unexpected(may.error());
+  const auto picture = may ? next_report(**node) : std::unexpected(may.error());
   if (!picture)
     return report(picture.error(), common);
   (*node)->leave();
@@ -123,7 +123,7 @@ int serve(const monitor_flags& flags, const common_flags& common) {
   std::unique_ptr<admin_server> window;
   for (auto pause = 1s;; pause = std::min(2 * pause, 60s)) {
     const auto node = connect_as(flags.as, flags.trust, common);
-    const auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : tl::make_unexpected(node.error());
+    const auto ended = node ? subscribe(**node, flags, common, {status_topic, metrics_topic}) : std::unexpected(node.error());
     if (!ended && (!window || (node && ended.error().code == ec::not_authorized)))
       return report(ended.error(), common);
     if (!window) {

@@ -51,7 +51,7 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
     const auto healed = heal_store(settings, tries > 0);
     stopped = healed && *healed == healing::stopped;
     if (!healed || stopped)
-      return tl::make_unexpected(healed ? error{ec::ok, {}} : healed.error());
+      return std::unexpected(healed ? error{ec::ok, {}} : healed.error());
     if (*healed == healing::repaired || *healed == healing::replaced)
       storage::rebuild_store();  // writing on a damaged page may have harmed the memory of this process
     result<std::unique_ptr<node>> started;
@@ -81,7 +81,7 @@ result<std::unique_ptr<gateway::running_gateway>> start_dev_gateway(const node& 
   select_nodes(plain->url, flags);
   return find_node_access({}, flags).and_then([&](const gateway::node_access& access) {
     return gateway::running_gateway::start({.access = access, .mqtt = loopback_port(ports.mqtt), .http = loopback_port(ports.http)});
-  }).map_error([](error why) {
+  }).transform_error([](error why) {
     why.context = "cannot start the gateway: " + why.context + " (for signet dev, its ports are --gateway-mqtt and --gateway-http)";
     why.cause = error_cause::explained;
     return why;
@@ -360,7 +360,7 @@ void add_node_commands(CLI::App& app, invocation& call) {
   example(*recover, "signet recover --config cluster.conf --name node-2");
   recover->callback([flags, &call] {
     auto settings = load_settings(flags->config, flags->name, signet_environment());
-    auto unlocked = settings ? may_recover(*settings) : tl::make_unexpected(settings.error());
+    auto unlocked = settings ? may_recover(*settings) : std::unexpected(settings.error());
     if (unlocked && ask_admin(settings->data / "admin.sock", "/healthz"))
       unlocked = fail(ec::locked, "node " + settings->name + " is running; stop it first");
     if (unlocked)
@@ -378,7 +378,7 @@ void add_node_commands(CLI::App& app, invocation& call) {
       return;
     }
     auto settings = load_settings(flags->config, flags->name, signet_environment());
-    const auto unlocked = settings ? unlock_node(*settings) : tl::make_unexpected(settings.error());
+    const auto unlocked = settings ? unlock_node(*settings) : std::unexpected(settings.error());
     if (!unlocked) {
       call.code = report(unlocked.error(), call.flags);
       return;

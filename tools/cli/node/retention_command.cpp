@@ -108,7 +108,7 @@ struct retention_run {
 
   status show() const {
     const auto said = ask_node(flags.data, admin::retention::show);
-    return said ? print_rules(*said, said->raw) : tl::make_unexpected(said.error());
+    return said ? print_rules(*said, said->raw) : std::unexpected(said.error());
   }
 
   status set() const {
@@ -126,7 +126,7 @@ struct retention_run {
     }
     const auto said = ask_node(flags.data, admin::retention::set, request);
     if (!said)
-      return tl::make_unexpected(said.error());
+      return std::unexpected(said.error());
     std::string objections;
     for (const auto& objection : said->doubts)
       objections += objection + "; ";
@@ -140,7 +140,7 @@ struct retention_run {
       return request_erasure(flags.data, who);
     });
     if (!erased)
-      return tl::make_unexpected(erased.error());
+      return std::unexpected(erased.error());
     const auto index = erased->index.value_or(0);
     auto said = read_answer<admin::retention::state>(erased->raw);
     for (int polls = 1; said && said->erased_up_to < index; ++polls) {

@@ -82,7 +82,7 @@ std::string cluster_of_config(const fs::path& file) {
 status check_config_replaceable(const fs::path& file, const std::string& cluster) {
   std::error_code ignored;
   if (const auto text = read_settings_text(file); !text && fs::is_regular_file(file, ignored))
-    return tl::make_unexpected(text.error());
+    return std::unexpected(text.error());
   if (const auto present = cluster_of_config(file); !present.empty() && present != cluster)
     return fail(ec::configuration, file.string() + " describes the cluster " + present +
                                        ", and was not changed; move it away, or give another --config");

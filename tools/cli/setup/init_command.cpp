@@ -81,12 +81,12 @@ result<std::optional<storage::s3::access>> find_bucket_access(const init_flags& 
     variables = storage::s3::process_variables();
   return storage::s3::parse_location(flags.backup)
       .and_then([&](const auto& where) { return storage::s3::read_access(variables, where.bucket); })
-      .map([](const storage::s3::access& found) { return std::optional{found}; });
+      .transform([](const storage::s3::access& found) { return std::optional{found}; });
 }
 
 status make_recovery_key(const fs::path& file) {
   if (fs::exists(file))
-    return read_operator_key(file, "recovery secret", true).map([](const auto&) {});
+    return read_operator_key(file, "recovery secret", true).transform([](const auto&) {});
   std::error_code reported_by_the_write;
   fs::create_directories(file.parent_path(), reported_by_the_write);
   return operator_key::make_key_file(file, system_random()).and_then([&] { return share_with_service(file); });
@@ -110,7 +110,7 @@ status init_cluster(const init_flags& flags, const common_flags& common) {
                 "an even number of nodes tolerates no more failures than one fewer; name 1, 3 or 5 hosts");
   const auto bucket = find_bucket_access(flags);
   if (!bucket)
-    return tl::make_unexpected(bucket.error());
+    return std::unexpected(bucket.error());
   const auto text = new_config(flags, *bucket);
   const auto first = parse_settings(text, "the file for these arguments", node_at(flags.hosts.front(), 1).name, {});
   if (first && storage::replica_store::present(first->data))
@@ -122,7 +122,7 @@ status init_cluster(const init_flags& flags, const common_flags& common) {
       .and_then([&] { return *bucket ? write_credentials(first->s3.credentials_file, **bucket) : status{}; })
       .and_then([&] { return flags.backup.empty() ? status{} : make_recovery_key(first->backup.passphrase_file); })
       .and_then([&] { return write_config(flags.config, text); })
-      .map([&] { print_new_config(flags, *first, common); });
+      .transform([&] { print_new_config(flags, *first, common); });
 }
 
 } // namespace

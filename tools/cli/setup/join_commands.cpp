@@ -40,12 +40,13 @@ result<signing_key> make_link_key(node_settings& settings) {
 status create_store(const std::string& file, const node_settings& unlocked, bool is_founded) {
   auto settings = load_settings(file, unlocked.name, signet_environment());
   if (!settings || has_store(*settings))
-    return settings.map([](const auto&) {});
+    return settings.transform([](const auto&) {});
   settings->encrypted_by = unlocked.encrypted_by;
   const auto check_made = [](const initialised& made) {
     return made.missing.empty() ? status{} : fail(ec::configuration, "the file still needs " + made.missing.front());
   };
-  return (is_founded ? recover_node(*settings).map([](const auto&) {}) : init_node(*settings).and_then(check_made))
+  return (is_founded ? recover_node(*settings).transform([](const auto&) {})
+                     : init_node(*settings).and_then(check_made))
       .and_then([&] { return hand_over_data(settings->data); });
 }
 
@@ -87,7 +88,7 @@ result<join_answer> prepare_offer(const std::string& file, node_settings& settin
   if (text && !own->link_key)
     text = make_link_key(settings).and_then(
         [&](const signing_key& key) { return with_link_key(*text, settings.name, key.public_half()); });
-  return text.map([&](const std::string& config) {
+  return text.transform([&](const std::string& config) {
     offer.config = config;
     return offer;
   });
@@ -115,7 +116,7 @@ status invite_nodes(const join_flags& flags, const common_flags& common) {
   auto settings = load_settings(flags.config, flags.name, signet_environment());
   const auto offer = settings.and_then([&](node_settings& own) { return prepare_offer(flags.config, own); });
   if (!offer)
-    return tl::make_unexpected(offer.error());
+    return std::unexpected(offer.error());
   const auto key = signing_key::generate(system_random());
   invitation_round round{flags.config, *offer, {}, std::chrono::seconds{flags.lifetime_s}, before};
   const wall_ms expires{value(system_clock().wall()) + std::uint64_t{flags.lifetime_s} * 1'000};
@@ -135,7 +136,7 @@ status invite_nodes(const join_flags& flags, const common_flags& common) {
   print_tokens(round, common);
   return admit_nodes(*listener, key, std::move(round))
       .and_then([&] { return create_store(flags.config, *settings, offer->is_founded); })
-      .map([&] {
+      .transform([&] {
         print_joined(
             flags.config, *settings,
             offer->is_founded
@@ -166,7 +167,7 @@ result<join_token> read_token(const std::string& given) {
   const auto input =
       given == "-" ? read_to_end(STDIN_FILENO, "standard input", input_bytes_max) : to_bytes(as_bytes(given));
   if (!input)
-    return tl::make_unexpected(input.error());
+    return std::unexpected(input.error());
   std::string text{as_text(*input)};
   // A terminal may have wrapped it, and an editor may have added a byte order mark.
   std::erase_if(text, [](unsigned char c) { return c <= ' ' || c > '~'; });
@@ -184,7 +185,7 @@ status join_with(const join_token& token, const std::string& file, const common_
                                               ". A token works only while the command that printed it is waiting"};
   };
   auto settings = ask_inviter(token, "describe", signing_key::generate(system_random()))
-                      .map_error(explain)
+                      .transform_error(explain)
                       .and_then([&](const join_answer& draft) {
                         return parse_settings(draft.config, file, token.node, signet_environment());
                       });
@@ -196,7 +197,7 @@ status join_with(const join_token& token, const std::string& file, const common_
         return make_link_key(*settings);
       });
   if (!key)
-    return tl::make_unexpected(key.error());
+    return std::unexpected(key.error());
   status stored;
   const auto entered = enter_cluster(token, *key, std::chrono::seconds{5}, [&](const join_answer& answer) {
     stored =
@@ -205,7 +206,7 @@ status join_with(const join_token& token, const std::string& file, const common_
         });
     return stored;
   });
-  return stored.and_then([&] { return entered.map_error(explain); }).map([&] {
+  return stored.and_then([&] { return entered.transform_error(explain); }).transform([&] {
     print_joined(file, *settings, start_advice(file, token.node), common);
   });
 }

@@ -110,7 +110,7 @@ result<join_answer> ask_inviter(const join_token& token, const std::string& step
         return connect_to(at, std::chrono::seconds{5});
       });
   if (!socket)
-    return tl::make_unexpected(socket.error());
+    return std::unexpected(socket.error());
   bool is_wrong_peer = false;
   const auto judge = [&](const public_key& key) {
     is_wrong_peer = key != token.inviter;

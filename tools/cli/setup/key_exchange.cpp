@@ -114,12 +114,12 @@ status enter_cluster(const join_token& token, const signing_key& link_key, std::
   for (auto heard = clock::now();; std::this_thread::sleep_for(std::chrono::milliseconds{300})) {
     const auto answer = ask_inviter(token, "enter", link_key);
     if (answer && answer->waiting.empty())
-      return store(*answer).map(
+      return store(*answer).transform(
           [&] { (void)ask_inviter(token, "finish", link_key); }); // the inviter reports it if this is lost
     if (answer)
       heard = clock::now();
     else if (answer.error().code != ec::io || clock::now() > heard + timeout)
-      return tl::make_unexpected(answer.error());
+      return std::unexpected(answer.error());
     const auto awaited = answer ? fmt::format("{}", fmt::join(answer->waiting, ", "))
                                 : token.address + " (" + answer.error().context + ")";
     if (std::exchange(told, awaited) != awaited)

@@ -41,7 +41,7 @@ result<backup_keys> find_keys(const restore_flags& flags, const storage::backup_
                                        "trust the new node key (docs/operate/restore.md)");
   if (!has_keys)
     return backup_keys{};
-  return from.read(static_cast<std::size_t>(keys - parts.begin())).map([&](const bytes& content) {
+  return from.read(static_cast<std::size_t>(keys - parts.begin())).transform([&](const bytes& content) {
     return backup_keys{secret_bytes::copy_of(content), are_wanted && has_own_keys};
   });
 }
@@ -56,9 +56,9 @@ result<std::shared_ptr<const data_key>> choose_data_key(const restore_flags& fla
     return fail(ec::configuration, "this backup is from an encrypted node. Give --key-file FILE to encrypt the "
                                    "restored store, or --plaintext to leave it unencrypted");
   if (file.empty())
-    return unlock_data(flags.data, common).map([](const unlocked_data& found) { return found.key; });
+    return unlock_data(flags.data, common).transform([](const unlocked_data& found) { return found.key; });
   const auto with = read_operator_key(file, "passphrase of " + flags.data, !holds_data_key(flags.data));
-  return with ? open_or_make_data_key(flags.data, *with) : tl::make_unexpected(with.error());
+  return with ? open_or_make_data_key(flags.data, *with) : std::unexpected(with.error());
 }
 
 /// The cluster secret is the same on all nodes, so the keys of any node supply it.
@@ -71,14 +71,14 @@ status install_cluster_secret(const key_folder& keys, const secret_bytes& kept) 
 /// Puts the keys in their place. They are written before the store: a store without its keys is a copy.
 result<public_key> install_keys(const key_folder& keys, const backup_keys& from) {
   if (auto made = make_private_directory(keys.path); !made)
-    return tl::make_unexpected(made.error());
+    return std::unexpected(made.error());
   if (from.kept)
     if (auto put = (from.are_wanted ? put_back_keys : install_cluster_secret)(keys, *from.kept); !put)
-      return tl::make_unexpected(put.error());
+      return std::unexpected(put.error());
   if (auto node = keys.load_or_make("node.seed"); !node)
-    return tl::make_unexpected(node.error());
+    return std::unexpected(node.error());
   auto link = keys.load_or_make("link.seed");
-  return link ? result<public_key>{link->public_half()} : tl::make_unexpected(link.error());
+  return link ? result<public_key>{link->public_half()} : std::unexpected(link.error());
 }
 
 /// These lists and that of the recovery record, as one.

@@ -97,7 +97,7 @@ result<node_settings> restore_config(const restore_flags& flags, const backup_so
                             });
   return settings.and_then([&](const auto&) { return write_config(flags.config, *text); })
       .and_then([&] { return restore_secrets(flags, *settings); })
-      .map([&] { return *settings; });
+      .transform([&] { return *settings; });
 }
 
 status exchange_link_keys(const std::string& file, const node_settings& settings, const backup_source& from,
@@ -117,7 +117,7 @@ status exchange_link_keys(const std::string& file, const node_settings& settings
       "# The link keys were exchanged in restore " + restore_secret(from, "mark").hex().substr(0, 16) + ".\n";
   const auto text = read_settings_text(file);
   if (!text || (text->find(mark) != text->npos && settings.own()->link_key == link_key.public_half()))
-    return text.map([](const auto&) {});
+    return text.transform([](const auto&) {});
   const auto key = signing_key::from_seed(restore_secret(from, "inviter").raw);
   const auto token_of = [&](const cluster_node& node) {
     return join_token{key.public_half(), restore_secret(from, "node " + node.name), {}, node.name, nodes.front().link};
@@ -130,7 +130,7 @@ status exchange_link_keys(const std::string& file, const node_settings& settings
   if (nodes.front().name != settings.name)
     return enter_cluster(token_of(*settings.own()), link_key, timeout,
                          [&](const join_answer& answer) { return write_config(file, answer.config); })
-        .map_error([&](const error& why) {
+        .transform_error([&](const error& why) {
           return why.code != ec::not_authorized
                      ? why
                      : error{ec::configuration,

@@ -80,14 +80,14 @@ export class ReceivedFile {
    * @param {number} at @param {number} end
    */
   async *#read(at, end) {
-    for (let failures = 0; at < end; ) {
+    for (let failures = 0; at < end;) {
       const attachment = this.#attachment()
       const connection = await attachment.attached().catch(ignoring('unreachable'))
       if (!connection) continue
       const tree = new Tree(this.#metadata)
       const [first, last] = [at, end - 1].map((byte) => blockOf(Math.floor(byte / tree.plainBytes)))
       try {
-        for (let above; (above = tree.lacks(first)) !== undefined; )
+        for (let above; (above = tree.lacks(first)) !== undefined;)
           await blocksOf(connection, tree, above, above + 1).next()
         for await (const chunk of blocksOf(connection, tree, first, last + 1)) {
           const wanted = chunk.subarray(at % tree.plainBytes).subarray(0, end - at)
@@ -124,7 +124,7 @@ async function* blocksOf(connection, tree, next, end) {
   const { down: pace } = connection
   const id = tree.id
   let requestBlocksMax = Infinity
-  for (const asked = []; next < end || asked.length > 0; ) {
+  for (const asked = []; next < end || asked.length > 0;) {
     while (next < end && (asked.length === 0 || (pace.hasRoom && asked.length < readAheadMax))) {
       const count = await pace.take(Math.min(end - next, requestBlocksMax))
       const began = performance.now()

@@ -200,7 +200,7 @@ export class Uploads {
    */
   async #withRetries(how, work) {
     const { attachment } = this.#parts
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       this.#check(how)
       const connection = await attachment.attached(1000).catch(() => null)
       if (!connection) continue

@@ -80,7 +80,7 @@ export class MissedCharters {
   async findOutsider(id, people) {
     const { attachment, backlog, rosters } = this.#parts
     if (people.length === 0) return undefined
-    for (const until = performance.now() + answerMsMax; ; ) {
+    for (const until = performance.now() + answerMsMax; ;) {
       const [outsider] = (await this.#askRoom(id, people)).outsiders
       if (!outsider || !rosters.isMember(id, outsider) || performance.now() > until) return outsider
       backlog.letInboxContinue() // The caller may be a message handler.

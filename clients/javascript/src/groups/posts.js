@@ -107,7 +107,7 @@ export class Posts {
     this.#isReleasing = true
     try {
       // A roster among them can release the posts before it.
-      for (let isAgain = true; isAgain; ) {
+      for (let isAgain = true; isAgain;) {
         isAgain = false
         for (const [name, post] of state.under('held/')) {
           if (!mayOpen(post) || !(await this.#open(post, true))) continue

@@ -138,7 +138,7 @@ export class Handover {
     if (!state.get('repeatHandover') || this.#isRepeating) return
     this.#isRepeating = true
     try {
-      for (let recoveryKey; (recoveryKey = state.get('repeatHandover')); ) {
+      for (let recoveryKey; (recoveryKey = state.get('repeatHandover'));) {
         await messenger.readInbox()
         if (recoveryKey === self.identity.paper) await this.give(recoveryKey, true)
         if (recoveryKey === state.get('repeatHandover')) await state.save({ repeatHandover: null })

@@ -152,7 +152,7 @@ export class IndexedRows {
 
   /** Oldest first. */
   async *all() {
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const rows = await this.#read(() => this.#index.after(after, readRowsMax))
       if (rows.length === 0) return
       after = orderOf(rows[rows.length - 1])

@@ -124,7 +124,7 @@ export class Server {
     for (const entry of readdirSync(this.#data, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue
       try {
-        yield [entry.name, readFileSync(join(entry.parentPath ?? entry.path, entry.name))]
+        yield [entry.name, readFileSync(join(entry.parentPath, entry.name))]
       } catch (error) {
         if (error.code !== 'ENOENT') throw error // The running node has just deleted it.
       }

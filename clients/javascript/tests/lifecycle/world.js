@@ -120,7 +120,7 @@ export class World {
   async settle() {
     const { activity, server } = this
     for (const { app } of this.online) app.releaseHandler()
-    for (let before; before !== activity.count; ) {
+    for (let before; before !== activity.count;) {
       await activity.until(() => this.online.every(({ app }) => app.isIdle))
       before = activity.count
       const batches = this.batches.length

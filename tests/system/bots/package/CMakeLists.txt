@@ -1,5 +1,5 @@
 # A project of somebody else, built against the installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(Greeter CXX)
 find_package(Signet 0.1 REQUIRED COMPONENTS bot testing)
 

@@ -1,5 +1,5 @@
 # Built outside the checkout by test_cpp_client.py, which copies clients/cpp/examples beside many_identities.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(ClientPrograms CXX)
 add_compile_options(-Wall -Wextra -Wpedantic -Werror)
 add_subdirectory(examples)
