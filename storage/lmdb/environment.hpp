@@ -183,6 +183,9 @@ public:
   void put(table_ref where, bytes_view key, bytes_view value);
   /// Whether there was such a row.
   bool erase(table_ref where, bytes_view key);
+  /// From now on rows go directly to LMDB, and replace only rows of their own size. LMDB trusts the stored length of a
+  /// row that it removes, so a damaged one would corrupt the page and the memory behind it.
+  void repair_in_place();
   /// Stores this and all earlier transactions in LMDB, with two flushes. Like the next two, it throws storage_failure.
   void commit();
   /// Makes this and all earlier transactions durable with one flush. Commits if they do not fit into an open tail.

@@ -172,6 +172,7 @@ struct read_txn::state {
   std::shared_ptr<environment::state> owner;
   MDB_txn* txn;
   bool writes; ///< `txn` does. Otherwise a write transaction collects its rows in the owner's overlay.
+  bool keeps_sizes = false; ///< see write_txn::repair_in_place
   std::shared_ptr<const overlay> changes; ///< that follow `txn`; may be null
   std::uint64_t version = 0;
   overlay* collects_in = nullptr; ///< until the write transaction has ended

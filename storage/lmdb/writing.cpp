@@ -78,6 +78,8 @@ void read_txn::state::store_row(table_ref where, bytes_view key_, bytes_view val
   auto name = to_val(safe_key);
   end_key_of(where, safe_key);
   auto data = to_val(is_wrapped(where) ? owner->keys.wrap(live(), stored) : stored);
+  if (MDB_val old{}; keeps_sizes && mdb_get(live(), handle(where), &name, &old) == 0 && old.mv_size != data.mv_size)
+    throw storage_failure(ec::corrupt, "the length is damaged in " + about(where, safe_key));
   // Told that a row is the last one, LMDB leaves the page before it full. Log and events grow so.
   int rc = where.perishable ? mdb_put(live(), handle(where), &name, &data, MDB_APPEND) : MDB_KEYEXIST;
   if (rc == MDB_KEYEXIST)
@@ -173,6 +175,11 @@ bool write_txn::erase(table_ref where, bytes_view key) {
   if (existed && s.observer != nullptr)
     s.observer->erased(where, safe_key);
   return existed;
+}
+
+void write_txn::repair_in_place() {
+  state_->write_through();
+  state_->keeps_sizes = true;
 }
 
 void write_txn::commit() { state_->commit(state_->owner->tail && state_->owner->tail->is_used()); }

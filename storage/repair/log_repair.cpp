@@ -37,6 +37,7 @@ using given_records = std::map<log_index, bytes>;
 status put_back(environment& store, const std::set<log_index>& which, given_records& given,
                 const record_source& fetch) {
   auto txn = store.write();
+  txn.repair_in_place();
   // From the end: then the record that names the next one to be put back is sound.
   for (auto at = which.rbegin(); at != which.rend(); ++at) {
     const auto behind = event_log::find(txn, next(*at));
@@ -55,7 +56,7 @@ status put_back(environment& store, const std::set<log_index>& which, given_reco
                   "another node's copy of log record " + to_string(*at) + " does not match the local hash chain");
     put<table::log>(txn, {*at}, *record);
   }
-  // If a length on the page was hit, too, putting the record has moved its neighbours.
+  // Damage to the page may also have hidden the neighbours.
   constexpr std::uint64_t near = 64, read_at_start = 1'024;
   const auto last = value(event_log::find_head(txn).index);
   const auto check = [&](std::uint64_t first, std::uint64_t end) {

@@ -1,5 +1,4 @@
 """Damage that is hard to heal. Where it cannot be, nothing is thrown away, and the nodes say why they wait."""
-import os
 import re
 import sys
 import unittest
@@ -27,14 +26,15 @@ class BesideALogRecord(unittest.TestCase):
                 member.start()
                 wait_for(f"healing of {index, byte, bit}", lambda: (member.status() or {}).get("ready"), 60)
                 self.assertNotEqual(member.status().get("healed"), before)
+            return member.words()
 
     def test_a_key_that_was_hit(self):
         # Whether a search for its neighbours meets the row depends on its place on the page: so one after the other.
         self.heals([(3, 17, 1), (3, 12, 1)] + [(index, 9, 16) for index in range(2, 10)])
 
-    @unittest.skipIf("ASAN_OPTIONS" in os.environ, "LMDB does write out of bounds here")
     def test_a_length_that_was_hit(self):
-        self.heals([(index, 1, 1 << bit) for index in (2, 3) for bit in range(1, 7)])
+        words = self.heals([(index, 1, 1 << bit) for index in (2, 3) for bit in range(1, 7)])
+        self.assertNotIn("log_repaired", words)  # LMDB would move the neighbours by the wrong length
 
 
 class OnAMajority(unittest.TestCase):
