@@ -42,6 +42,13 @@ foreach(source rand random srand srandom __cxa_guard_acquire __cxa_guard_release
     _ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE)  # see witness_renamed.cpp
   target_link_options(signet_bot_witness INTERFACE LINKER:--wrap=${source})
 endforeach()
+# A libstdc++ that was built for an older C library refers to these weakly, which takes nothing from an archive. A static program would
+# find them null: its threads would not start, and its exit would crash.
+foreach(function IN ITEMS __pthread_key_create pthread_cond_broadcast pthread_cond_destroy pthread_cond_signal pthread_cond_wait pthread_create
+    pthread_detach pthread_getspecific pthread_join pthread_key_create pthread_key_delete pthread_mutex_lock pthread_mutex_unlock pthread_once
+    pthread_rwlock_rdlock pthread_rwlock_unlock pthread_rwlock_wrlock pthread_setspecific sched_yield strfromf128 strtof128)
+  target_link_options(signet_bot_witness INTERFACE LINKER:--undefined=${function})
+endforeach()
 add_library(Signet::bot_witness ALIAS signet_bot_witness)
 
 # signet_bot_main: makes a file with a SIGNET_BOT a program.

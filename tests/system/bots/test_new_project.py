@@ -88,7 +88,7 @@ class NewProject(unittest.TestCase):
         self.shell(tools, "npm ci --ignore-scripts")
         registry = self.start_registry()
         url = f"http://127.0.0.1:{registry.server_port}"
-        isolated = f'env -i "PATH=$PATH" HOME={tools} npm_config_update_notifier=false npm_config_audit=false'
+        isolated = f'env -i "PATH=$PATH" HOME={tools} npm_config_update_notifier=false npm_config_audit=false pnpm_config_update_notifier=false'
         berry = f"YARN_NPM_REGISTRY_SERVER={url} YARN_UNSAFE_HTTP_WHITELIST=127.0.0.1 YARN_ENABLE_TELEMETRY=0"
         for name, install in (
             ("npm", f"npm install --registry {url}"),
