@@ -1,8 +1,8 @@
 // The replica's turn as one of three voters, with a leader played by this file: votes, entries of several terms, tails that
 // a newer leader replaces, commits that move the applied index.
 //
-// It says V, D, A and T (promises.hpp): V when the vote leaves, D when the answer to an append or to a proposal leaves, A when an applied
-// index becomes visible, T before a newer leader may replace records.
+// It says V, D, A and T (promises.hpp): V when the vote leaves, D when the answer to an append or to a proposal leaves or when an
+// entry's effects become visible, A when a later flush has made those effects durable, T before a newer leader may replace records.
 
 #include "messages/entries/entries.hpp"
 #include "storage/log/event_log.hpp"
@@ -126,12 +126,15 @@ private:
   void send(raft::server_id from, raft::message body) {
     store_->receive({from, term{term_}, std::move(body)});
     now_ = steady_ms{value(now_) + 10};
+    const auto applied_before = store_->applied();
     auto turned = store_->turn(now_, wall_, [this](const early_output& ready) { take_all(ready.messages, ready.answers); });
     if (!turned.refused_messages.empty())
       throw std::runtime_error("the played leader broke the rules: " + render(turned.refused_messages.front()));
     take_all(turned.messages, turned.answers);
+    if (turned.commits > 0)
+      say_("A " + to_string(applied_before));
     if (turned.advanced)
-      say_("A " + to_string(turned.applied));
+      say_durable(turned.applied);
   }
 
   void take_all(const std::vector<outgoing_message>& messages, const std::vector<proposal_answer>& answers) {

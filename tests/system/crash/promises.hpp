@@ -4,7 +4,7 @@
 //   V term voted    this vote is durable
 //   D index hash    every record up to `index` is durable, and the one at `index` has this hash
 //   E index hash    the same, and it is applied; "-" for a hash that was not known yet
-//   A index         everything up to `index` is applied: somebody has seen it
+//   A index         everything up to `index` is applied, and its effects are durable
 //   T index         records from `index` on may be replaced from now on
 
 #include "messages/ids.hpp"
