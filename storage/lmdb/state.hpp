@@ -171,7 +171,7 @@ struct split_commit {
 struct read_txn::state {
   std::shared_ptr<environment::state> owner;
   MDB_txn* txn;
-  bool writes; ///< `txn` does. Otherwise a write transaction collects its rows in the owner's overlay.
+  bool writes;              ///< `txn` does. Otherwise a write transaction collects its rows in the owner's overlay.
   bool keeps_sizes = false; ///< see write_txn::repair_in_place
   std::shared_ptr<const overlay> changes; ///< that follow `txn`; may be null
   std::uint64_t version = 0;

@@ -20,7 +20,7 @@ def run(env: Environment, rng: random.Random, variant: str) -> None:
     nodes = [rng.choice((env.leader(), rng.choice(env.cluster.nodes)))]
     if variant == "two_lost":
         nodes.append(rng.choice([node for node in env.cluster.nodes if node not in nodes]))
-    applied = env.until("the nodes answer", lambda: min(node.replica().get("applied_index", 0) for node in nodes))
+    applied: int = env.until("the nodes answer", lambda: min(node.replica().get("applied_index", 0) for node in nodes))
     env.show_effect("entries lost with a store", applied)
     for node in nodes:
         env.kill(node)

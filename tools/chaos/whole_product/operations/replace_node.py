@@ -14,7 +14,7 @@ def is_possible(env: Environment) -> bool:
 
 def run(env: Environment, rng: random.Random, variant: str) -> None:
     old = env.cluster.nodes[0]
-    applied = env.until(f"node {old.name} answers", lambda: old.replica().get("applied_index", 0))
+    applied: int = env.until(f"node {old.name} answers", lambda: old.replica().get("applied_index", 0))
     env.show_effect("entries on the replaced node", applied)
     if variant == "dead":
         env.cluster.forget(old)
