@@ -92,6 +92,7 @@ std::vector<std::string> jobs::next_messages(std::size_t user) {
 std::string jobs::start_job(std::size_t user) {
   const auto id = std::ssize(jobs_) + 1;
   auto& added = jobs_[id] = {user, user == asked_user ? "ask" : job_verbs[how_.below(job_verbs.size())]};
+  added.is_below_outcomes = is_below_newest_level();
   if (added.verb == "chat" && user != chatting_user)
     added.verb = "lone";
   // An erasure ends a job before it can cancel its long work.
@@ -147,7 +148,7 @@ void jobs::check_replies(const read_txn& txn, const std::set<std::string>& notes
 }
 
 void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const {
-  const auto& [user, verb] = jobs_.at(id);
+  const auto& [user, verb, is_below_outcomes] = jobs_.at(id);
   const auto has = [&](const std::string& what) { return notes.contains(what + " " + std::to_string(id)); };
   const auto require = [&, &verb = verb](bool holds, const std::string& otherwise) {
     if (!holds)
@@ -164,6 +165,7 @@ void jobs::check_job(const std::set<std::string>& notes, std::int64_t id) const 
                 has("begin") == has("other " + std::to_string(number)),
             "has lost a signal, or the mail that it has overtaken");
   require(!has("refused"), "was refused by a worker");
+  require(!has("step given up") || is_below_outcomes, "was told of a step that should have waited for an operator");
   if (verb == "lone" || verb == "chat")
     check_inputs(notes, id);
   const auto actor = verb == "ask" || verb == "chat" ? cast::get().of_workload(1 + user).id()

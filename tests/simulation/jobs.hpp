@@ -26,6 +26,7 @@ private:
   struct started {
     std::size_t user = 0;
     std::string verb;
+    bool is_below_outcomes = false; ///< at its start; below that level, no step waits for an operator
   };
 
   const bots::program& program(std::string_view version) const override;

@@ -15,6 +15,8 @@ using bots::call_failed, bots::context, bots::dialogue, bots::milliseconds, bots
 constexpr std::int64_t shared_workers = 3;
 constexpr milliseconds tick_interval = 1s;
 
+bool is_given_up_step(const call_failed& failure) { return std::string_view{failure.what()}.starts_with("The step"); }
+
 /// Also the mail of workers: "work ID SHORT PAUSE" sleeps for SHORT, and PAUSE tells the calls of one job apart.
 struct job {
   explicit job(std::string_view text) {
@@ -40,6 +42,8 @@ struct job {
       note(c, "wrong: " + otherwise + " in job");
   }
   void note_failure(context& c, const call_failed& failure, time_point deadline, const std::string& timed_out) const {
+    if (is_given_up_step(failure))
+      return note(c, "step given up");
     expect(c, !failure.late || c.now() >= deadline, "a timeout was early");
     note(c, failure.late ? timed_out : failure.cancelled ? "interrupted" : "refused");
   }
@@ -191,6 +195,7 @@ dialogue take_steps(context& c, const job it) {
 dialogue await_steps(context& c, const job it) {
   std::array sides{step_sequence{c, it.id}, step_sequence{c, -it.id}};
   std::string name = "start";
+  bool has_given_up = false;
   for (int round = 0; round < 4; ++round) {
     const std::vector steps{sides[0].run(name), sides[1].run(name)};
     const milliseconds limit{it.short_ms};
@@ -204,7 +209,9 @@ dialogue await_steps(context& c, const job it) {
         co_await c.all(steps);
       name = "ship";
     } catch (const call_failed& failure) {
-      it.expect(c, failure.cancelled || (failure.late && round == 2 && c.now() >= began + limit), "a step has failed");
+      const bool is_late = failure.late && round == 2 && c.now() >= began + limit;
+      it.expect(c, failure.cancelled || is_late || is_given_up_step(failure), "a step has failed");
+      has_given_up = has_given_up || is_given_up_step(failure);
       name = failure.late ? "refund" : "withdraw";
     }
     sides[0].take(steps[0]);
@@ -213,6 +220,8 @@ dialogue await_steps(context& c, const job it) {
     if (round > 1)
       sides[0].effect("confirm");
   }
+  if (has_given_up)
+    it.note(c, "step given up");
   it.note(c, "runs taken");
   it.note(c, "end");
 }
