@@ -20,6 +20,13 @@ NAMES = "abcdefghijklmnopqrstuvwxyz"
 CODES = {"invariant": 70, "io": 71, "fenced": 72, "configuration": 73}
 
 
+def prepare_node_process():
+    """libfaketime does without its semaphore if the name is taken. A node that restarts itself with execve may end a
+    thread that holds it, and the new program would then wait forever."""
+    sandbox.die_with_parent()
+    open(f"/dev/shm/sem.faketime_sem_{os.getpid()}", "a").close()
+
+
 class History:
     """The driver's own history: what it did to the nodes, and what it measured."""
 
@@ -43,7 +50,7 @@ class Node(harness.Member):
         super().__init__(cluster, name, founder)
         self.host = sandbox.Host(number)
         self.ip, self.command_prefix = self.host.address, self.host.enter_command()
-        self.before_start = sandbox.die_with_parent
+        self.before_start = prepare_node_process
         self.directory = cluster.directory / (folder or name)
         self.conf, self.logfile = self.directory / "cluster.conf", self.directory / "node.log"
         self.disk = self.directory / "disk"

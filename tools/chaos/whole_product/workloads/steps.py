@@ -120,7 +120,7 @@ def check(env: Environment) -> None:
             if LAST_STEP not in steps_of(requests):
                 raise Finding("steps-unfinished", f"job {job} has stopped after {requests[-1].strip()}")
 
-    env.eventually(check_finished, 90)
+    env.eventually(check_finished, 180)  # the held step may wait a minute for each retry, and may lose a response
     for job, requests in started.items():
         steps = steps_of(jobs.requests.pop(job))
         check_values(job, steps)
