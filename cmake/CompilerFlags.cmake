@@ -54,7 +54,7 @@ else()
   if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64")
     target_compile_options(signet_flags INTERFACE -fcf-protection=full)
   endif()
-  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code)
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie> -Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--build-id)
 endif()
 if(SIGNET_FUZZ)
   # Clang must take the standard library of GCC 16, which need not be where it looks.

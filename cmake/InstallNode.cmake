@@ -1,7 +1,8 @@
 # cmake --install BUILD --prefix DIR installs all three components: node, service, and sdk (InstallSdk.cmake).
 install(TARGETS signet RUNTIME COMPONENT node)
 # Debian's C++ runtime is older than the compiler's, so the program brings its own. Debian's libraries work with either.
-set_target_properties(signet PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/signet")
+# In the build tree, CMake would otherwise pad the search path with empty entries, which mean the current directory.
+set_target_properties(signet PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/signet" BUILD_WITH_INSTALL_RPATH ON)
 foreach(library IN ITEMS libstdc++.so.6 libgcc_s.so.1)
   execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-file-name=${library} OUTPUT_VARIABLE path OUTPUT_STRIP_TRAILING_WHITESPACE)
   file(REAL_PATH "${path}" path)

@@ -99,6 +99,9 @@ if binary:
         problems.append("signet is not position independent")
     if "GNU_RELRO" not in headers or "BIND_NOW" not in headers and "NOW" not in headers:
         problems.append("signet has no full RELRO")
+    for paths in re.findall(r"Library r(?:un)?path: \[(.*)\]", headers):
+        if "" in paths.split(":"):
+            problems.append("signet loads libraries from the current directory")
     stack = re.search(r"GNU_STACK.*", headers)
     if not stack or "RWE" in stack.group(0):
         problems.append("signet has an executable stack")
