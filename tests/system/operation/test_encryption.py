@@ -12,7 +12,7 @@ import zipapp
 from tests.system.client.signet_client import envelope
 from tests.system.client.signet_client.client import Client
 from tests.system.support.cluster import Cluster, wait_for
-from tests.system.support.forensics import opened
+from tests.system.support.forensics import recover
 from tests.system.support.node import SOURCE, Node
 
 DIARY = '''
@@ -48,8 +48,8 @@ def found(where, secrets_):
     """How many of them stand in a file, or in any file below a directory."""
     files = [where] if where.is_file() else [each for each in where.rglob("*") if each.is_file()]
     content = b"\0".join(each.read_bytes() for each in files)
-    for raw in (each.read_bytes() for each in files if each.suffix == ".mdb"):
-        content += b"\0".join(opened(raw, raw))
+    for store in (each.parent for each in files if each.name == "data.mdb"):
+        content += b"\0".join(recover(store))
     return sum(any(form in content for form in forms(secret)) for secret in secrets_)
 
 

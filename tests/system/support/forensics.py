@@ -91,10 +91,17 @@ def frames(tail, plain_rows):
                 yield out.raw
 
 
-def count_marks(data, mark, earlier=b"", earlier_tail=b""):
-    """`earlier`, `earlier_tail`: the files as they were, as if nothing in them had been overwritten since."""
+def recover(data, earlier=b"", earlier_tail=b""):
+    """The store's files, and all that can be decrypted with the keys in them.
+
+    `earlier`, `earlier_tail`: the files as they were, as if nothing in them had been overwritten since.
+    """
     # The tail comes first. A commit between the two reads then moves its rows into the data file that is read.
     tail, raw = read_tail(data), (data / "data.mdb").read_bytes()
     plain = [row for each in (raw, earlier) for row in opened(each, raw)]
     plain += [frame for each in (tail, earlier_tail) for frame in frames(each, plain)]
-    return raw.count(mark) + tail.count(mark) + sum(each.count(mark) for each in plain)
+    return [raw, tail, *plain]
+
+
+def count_marks(data, mark, earlier=b"", earlier_tail=b""):
+    return sum(each.count(mark) for each in recover(data, earlier, earlier_tail))
