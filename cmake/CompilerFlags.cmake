@@ -62,4 +62,6 @@ if(SIGNET_FUZZ)
   cmake_path(GET libgcc PARENT_PATH gcc_directory)
   add_compile_options(-fsanitize=fuzzer-no-link --gcc-install-dir=${gcc_directory})
   add_link_options(--gcc-install-dir=${gcc_directory})
+  # The macros of CAF use __COUNTER__, and Boost.Beast uses std::aligned_storage.
+  target_compile_options(signet_flags INTERFACE -Wno-c2y-extensions -Wno-deprecated-declarations)
 endif()
