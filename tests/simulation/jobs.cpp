@@ -92,7 +92,7 @@ std::vector<std::string> jobs::next_messages(std::size_t user) {
 std::string jobs::start_job(std::size_t user) {
   const auto id = std::ssize(jobs_) + 1;
   auto& added = jobs_[id] = {user, user == asked_user ? "ask" : job_verbs[how_.below(job_verbs.size())]};
-  added.is_below_outcomes = is_below_newest_level();
+  added.is_below_outcomes = level() < level_of_outcomes;
   if (added.verb == "chat" && user != chatting_user)
     added.verb = "lone";
   // An erasure ends a job before it can cancel its long work.

@@ -50,11 +50,11 @@ void workload::tick() {
   if (!leader)
     return;
   const auto txn = world_.store(*leader).read();
-  const auto level = find_level(txn);
-  if (std::exchange(is_below_newest_level_, level < level_newest) && level == level_newest)
+  const auto earlier_level = std::exchange(level_, find_level(txn));
+  if (earlier_level < level_newest && level_ == level_newest)
     world_.count(happening::suspended_at_level_rise, txn.count(table::invocations::ref));
   finish_erasure(*leader, txn);
-  if (level >= habits_.level_min)
+  if (level_ >= habits_.level_min)
     act(world_.store(*leader));
 }
 

@@ -65,7 +65,7 @@ protected:
   bool is_handled_surely(std::size_t user) const { return !is_erased(user) && !world_.lets_go(); }
   bool is_erased(std::size_t user) const { return users_[user].is_erased; }
   bool is_cancelled_by_operator(const permalink& actor) const { return cancelled_.contains(actor); }
-  bool is_below_newest_level() const { return is_below_newest_level_; }
+  std::uint32_t level() const { return level_; }
   /// The keys of one table in all actors and conversations, without the name of the table.
   static std::vector<std::string> read_keys(const storage::read_txn& txn, const std::string& table);
   /// The bodies of the messages in a user's inbox.
@@ -96,7 +96,8 @@ private:
 
   std::string name_;
   operator_habits habits_;
-  bool is_deployed_ = false, is_operating_ = false, is_below_newest_level_ = false;
+  bool is_deployed_ = false, is_operating_ = false;
+  std::uint32_t level_ = level_newest; ///< of the leader, at the latest tick
   std::array<user_state, users> users_;
   std::set<permalink> cancelled_;
   std::uint64_t repairs_ = 0;

@@ -11,6 +11,7 @@ import unittest.mock
 
 from tests.system.bots.juggling import PROGRAMS, Juggling
 from tests.system.support.cluster import wait_for
+from tests.system.support.forensics import count_marks
 from tests.system.support.node import Node, make_certificate
 
 SECRET = "correct-horse-battery"
@@ -258,7 +259,7 @@ class Requests(Serving):
             self.assertIn("token=(secret)", said)
             self.assertNotIn(SECRET, said + self.shown("capture", "--bot", bot, "--user", says.who) + self.node.words())
         self.assertEqual([each["Authorization"] for each in self.service.asked], [SECRET] * 12)
-        self.assertNotIn(SECRET.encode(), (self.node.data / "data.mdb").read_bytes())
+        self.assertEqual(count_marks(self.node.data, SECRET.encode()), 0)
         self.assertNotIn(SECRET, self.shown("bot", "config", "juggler", "--secret", "token=" + SECRET))
 
     def test_a_secret_stays_hidden_when_it_is_replaced(self):

@@ -8,6 +8,7 @@ import unittest
 from tests.system.client.signet_client import envelope
 from tests.system.client.signet_client.client import Client, LoginRefused
 from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.forensics import recover
 from tests.system.support.node import javascript
 from tests.system.support.visitors import Visited, batch, codes
 
@@ -123,7 +124,7 @@ class Roster(Visited):
         self.assertIn("used up", signet("id", "publish", "late", "--invitation", made["link"], check=False).stderr)
         self.assertEqual((len(self.member("list")), self.member("invitations")), (3, []))
         for each in self.cluster.members:
-            kept = (each.data / "data.mdb").read_bytes() + each.words().encode()
+            kept = b"\0".join(recover(each.data)) + each.words().encode()
             self.assertNotIn(made["word"].replace("-", "").encode(), kept.lower().replace(b"-", b""))
 
     def test_the_last_uses_go_once_and_an_invitation_ends(self):
