@@ -5,8 +5,9 @@ import json
 from typing import Any
 
 from .errors import Error
+from .json_text import compact_json
 from .protocol import Json, as_text, write_bytes
-from .values import check_value, compact_json
+from .values import check_value
 
 # No text begins with this prefix, because it is not UTF-8. Bytes that begin with it are escaped.
 PREFIX = b"\xffsignet:"

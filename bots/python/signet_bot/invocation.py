@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import json
 import types
 from typing import Any, Callable
 
@@ -17,6 +16,7 @@ from .errors import NO_ASYNCIO, CallFailed, Error, Lacking, Refused
 from .execution import READ_ONLY, Execution
 from .failures import trace_of
 from .fingerprint import MOVED, Fingerprints
+from .json_text import parse_json
 from .members import Member
 from .protocol import Json
 from .routing import Route
@@ -276,7 +276,7 @@ class Invocation:
         kept = [] if "journal" in out else wrapped
         if turn.began_with(state_text) and kept == wrapped:
             return out
-        return {"state": join_state(json.loads(state_text), kept), **out}
+        return {"state": join_state(parse_json(state_text), kept), **out}
 
     def _suspend(self, state_text: str) -> Json:
         execution = self.execution

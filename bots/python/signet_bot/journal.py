@@ -1,11 +1,10 @@
 """The recorded results of steps, effects and requests, and the earlier turns that bring them."""
 from __future__ import annotations
 
-import json
-
 from . import limits
 from .errors import Error
 from .idempotency import KEY_ID_NOTE, idempotency_key
+from .json_text import parse_json
 from .protocol import STEP_SENDER, Json, content_size, read_bytes, text_size
 
 SDK_PREFIX = "signet:"
@@ -115,7 +114,7 @@ def read_past_turns(request: Json) -> list[Json]:
 
 
 def _read_turn(recorded: Json) -> Json:
-    turn = json.loads(recorded["request"])
+    turn = parse_json(recorded["request"])
     turn["awaits"] = recorded["awaits"]
     turn["fingerprint"] = recorded.get("fingerprint", "")
     turn["has_state"] = recorded.get("has_state", False)

@@ -1,12 +1,12 @@
 """The members of a wait: sleeps, calls, steps and signals. A replay creates the same ones in the same order."""
 from __future__ import annotations
 
-import json
 from types import CellType
 from typing import Any, Callable, NamedTuple
 
 from .errors import CallFailed, Error, Refused, failure_of
 from .journal import Entry
+from .json_text import parse_json
 from .protocol import NO_DEADLINE, Json, as_text, read_bytes
 
 
@@ -73,7 +73,7 @@ class Member:
         if self.step and type == "bytes":
             return body
         try:
-            return text if type == "text" else json.loads(text)
+            return text if type == "text" else parse_json(text)
         except ValueError:
             if self.signal:
                 raise Refused(f"What you have sent as {type} cannot be read.") from None

@@ -1,14 +1,14 @@
 """Builds the messages that a handler sends to people, and its mail to actors."""
 from __future__ import annotations
 
-import json
 from typing import Any, Iterable
 
 from .errors import Error
 from .execution import Execution
+from .json_text import compact_json, dump_json
 from .keys import encode_key
 from .protocol import Json, write_bytes
-from .values import check_value, compact_json
+from .values import check_value
 
 
 def reply(execution: Execution, text: str | bytes, fields: Json) -> None:
@@ -38,7 +38,7 @@ def send_to_many(execution: Execution, people: Iterable[str], what: Any, type: s
     if type == "text":
         body = write_bytes(what, "text")
     else:
-        body = {"text": json.dumps(what), "content_type": "application/json"}
+        body = {"text": dump_json(what), "content_type": "application/json"}
     if audience := sorted(people):
         execution.turn.outputs.send({"audience": audience, "type": type, **body})
 
@@ -51,6 +51,6 @@ def mail_address(execution: Execution, kind: str, key: Any) -> Json:
 def mail_content(execution: Execution, what: Any, type: str, personal: bool) -> Json:
     if type != "text":
         check_value(what, "a tell or a call", False)
-        what = json.dumps(what)
+        what = dump_json(what)
     origin = execution.cause.origin() if personal else {"personal": False}
     return {"about": execution.cause.user or "", "type": type, **write_bytes(what, "text"), **origin}

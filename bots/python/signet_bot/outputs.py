@@ -1,13 +1,12 @@
 """What a turn sends and writes, apart from its state."""
 from __future__ import annotations
 
-import json
 from typing import Any
 
 from . import limits
 from .errors import Error
+from .json_text import compact_json, parse_json
 from .protocol import Json, content_size, is_callback_timer, text_size
-from .values import compact_json
 
 
 def check_mail(mail: Json) -> int:
@@ -98,7 +97,7 @@ class Outputs:
         if key not in self.rows:
             limits.ROWS.check(len(self.rows) + 1)
         self._mail_and_row_bytes, self._row_sizes[key] = size, row_size
-        self.rows[key] = {"key": key, "value": json.loads(text)}
+        self.rows[key] = {"key": key, "value": parse_json(text)}
         if about:
             self.rows[key]["about"] = about
         self.revision += 1

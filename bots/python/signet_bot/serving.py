@@ -6,7 +6,6 @@ import contextvars
 import ctypes
 import functools
 import itertools
-import json
 import os
 import re
 import stat
@@ -15,6 +14,7 @@ import threading
 from typing import BinaryIO, Callable, Iterator
 
 from .checkpoint_socket import checkpoint_socket
+from .json_text import dump_json, parse_json
 from .protocol import Json
 from .row_socket import row_socket
 from .runner import Runner
@@ -52,7 +52,6 @@ class ResultWriter:
     def __init__(self) -> None:
         self._results, self._lock = claim_output(), threading.Lock()
         self._flush_c_streams = ctypes.PyDLL(None).fflush
-        self._encode = json.JSONEncoder().encode
 
     def end_open_line(self) -> None:
         """An import may have left one."""
@@ -61,7 +60,7 @@ class ResultWriter:
         self._flush_log()
 
     def write(self, result: Json) -> None:
-        line = (self._encode(result) + "\n").encode()
+        line = (dump_json(result) + "\n").encode()
         self._flush_log()
         with self._lock:
             self._results.write(line)
@@ -92,7 +91,7 @@ def serve(manifest: Json, runner: Runner) -> None:
     writer.end_open_line()
     row_socket.open()
     checkpoint_socket.open()
-    requests = map(json.loads, map(bytes.decode, os.fdopen(os.dup(0), "rb")))
+    requests = map(parse_json, map(bytes.decode, map(bytes.rstrip, os.fdopen(os.dup(0), "rb"))))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
     threading.stack_size(THREAD_STACK_BYTES)
     parallel = manifest.get("parallel", 1)

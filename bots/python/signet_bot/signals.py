@@ -2,8 +2,8 @@
 from __future__ import annotations
 
 from .execution import Execution
+from .json_text import compact_json
 from .protocol import Json, write_bytes
-from .values import compact_json
 
 
 def sender_of(signal: Json) -> str | None:

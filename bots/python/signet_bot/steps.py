@@ -7,11 +7,12 @@ from .diagnostics import Run
 from .errors import CallFailed, Error, FinalError, Lacking, Refused
 from .failures import describe
 from .invocation import Invocation
+from .json_text import compact_json
 from .limits import MAIL_BYTES
 from .members import Member
 from .protocol import STEP_SENDER, Json, content_size, write_bytes
 from .step_closures import VariableSnapshot
-from .values import check_value, compact_json
+from .values import check_value
 from .waits import CONTEXT_IN_STEP
 
 

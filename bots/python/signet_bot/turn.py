@@ -1,25 +1,25 @@
 """One turn of a handler: its inputs, what it has done so far, and why it cannot continue."""
 from __future__ import annotations
 
-import json
 import random
 from typing import Any, Callable, NoReturn
 
 from . import limits
 from .errors import Lacking, Refused, place_of_caller
+from .json_text import compact_json, dump_json, parse_json
 from .outputs import Outputs
 from .protocol import Json, text_size
 from .row_socket import row_socket
-from .values import check_stored, compact_json
+from .values import check_stored
 from .wrapped_state import split_state
 
 
 def _dump(state: Any) -> str:
-    return "null" if state is None else json.dumps(state)
+    return "null" if state is None else dump_json(state)
 
 
 def _load(text: str) -> Any:
-    return None if text == "null" else json.loads(text)
+    return None if text == "null" else parse_json(text)
 
 
 class Turn:

@@ -1,19 +1,16 @@
 """Checks that a value survives the round trip through JSON."""
 from __future__ import annotations
 
-import json
 import math
 import re
 from typing import Any
 
 from .errors import Error
-
-#: The form in which the node stores and measures a value.
-compact_json = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
+from .json_text import dump_json, parse_json
 
 
 def copy_value(value: Any) -> Any:
-    return json.loads(json.dumps(value))
+    return parse_json(dump_json(value))
 
 
 def check_value(value: Any, where: str, limits_numbers: bool) -> None:

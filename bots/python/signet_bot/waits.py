@@ -7,6 +7,7 @@ from typing import Any, Generator, Iterable, Iterator
 from . import signals
 from .errors import Error, FinalError, Refused, place_of_caller
 from .execution import Execution
+from .json_text import compact_json
 from .limits import KEY_BYTES, MEMBERS_MAX, WAITS_MAX
 from .members import Member
 from .messages import mail_address
@@ -14,7 +15,6 @@ from .outputs import check_mail
 from .protocol import Json, content_size
 from .suspension import OpenQuestion, Suspension
 from .tables import Table, keys_of
-from .values import compact_json
 
 CONTEXT_IN_STEP = "a step cannot change the context, read tables or wait; return a result, or refuse with CallFailed"
 ANSWERED_SIGNAL = (

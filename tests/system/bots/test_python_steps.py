@@ -2,12 +2,14 @@
 import asyncio
 import datetime
 import functools
+import json
 import sys
 import unittest
 
 from tests.system.bots.test_python_workflows import start
 
 import signet_bot
+from signet_bot.json_text import compact_json, dump_json, parse_json
 
 
 def outcome(function, **policy):
@@ -142,6 +144,20 @@ class Steps(unittest.TestCase):
         self.assertRaisesRegex(
             AssertionError, r'(?s)"lookup" is failing: KeyError.*steps.py:\d+', start(handler)[1].got
         )
+
+
+class JsonText(unittest.TestCase):
+    def test_it_equals_that_of_the_standard_library(self):
+        for value in None, True, "ü\0\U0001f600", -(2**70), [1e100, float("inf"), ()], {"b": {}, "a": [""], 1: None}:
+            self.assertEqual(dump_json(value), json.dumps(value))
+            self.assertEqual(compact_json(value), json.dumps(value, separators=(",", ":"), ensure_ascii=False))
+        self.assertRaises(TypeError, dump_json, {1})
+
+    def test_parsing_accepts_and_refuses_what_the_standard_library_does(self):
+        for text in "[1]", " [1]", "[1]\n", b"[1]":
+            self.assertEqual(parse_json(text), [1])
+        for text in "", "[1] 2", "[1,", "nul", b"\xff":
+            self.assertRaises(ValueError, parse_json, text)
 
 
 class Keys(unittest.TestCase):
