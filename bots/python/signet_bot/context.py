@@ -128,11 +128,11 @@ class Context:
     @property
     def state(self) -> Any:
         """Any JSON value of at most 64 KiB. None: nothing is stored."""
-        return self._execution.turn.state
+        return self._execution.turn.read_state()
 
     @state.setter
     def state(self, value: Any) -> None:
-        self._execution.turn.state = value
+        self._execution.turn.set_state(value)
 
     def table(self, name: str) -> Table:
         return Table(self._execution, name)

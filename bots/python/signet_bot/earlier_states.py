@@ -12,16 +12,18 @@ PARTS_CHECKED_EACH_TURN_MAX, TURNS_ALWAYS_CHECKED = 256, 32
 
 class EarlierStates:
     def __init__(self) -> None:
-        self._parts: dict[int, tuple[Any, Any]] = {}  # each dict and list, with a shallow copy
+        self._parts: dict[int, Any] = {}  # each dict and list
+        self._copies: dict[int, Any] = {}  # a shallow copy of each part
 
     def add(self, state: Any) -> None:
         if isinstance(state, (dict, list)):
-            self._parts.update({at: (part, part.copy()) for at, part in containers(state).items()})
+            for at, part in containers(state).items():
+                self._parts[at], self._copies[at] = part, part.copy()
 
     def check(self, state: Any, turns: int, is_last_turn: bool) -> None:
         is_cheap = len(self._parts) <= PARTS_CHECKED_EACH_TURN_MAX or turns <= TURNS_ALWAYS_CHECKED
-        if not self._parts or not (is_cheap or is_last_turn):
+        if not (is_cheap or is_last_turn) or self._parts == self._copies:
             return
-        changed = {id(part) for part, before in self._parts.values() if part != before}
-        if changed and not changed <= containers(state).keys():
+        changed = {at for at, part in self._parts.items() if part != self._copies[at]}
+        if not changed <= containers(state).keys():
             raise Error("what c.state gave before an await was written to after it; read c.state again")

@@ -155,7 +155,7 @@ class Invocation:
         elif not execution.waits.suspension:
             frame = self._running.cr_frame
             raise Error(f"{frame.f_code.co_filename}:{frame.f_lineno}: {NO_ASYNCIO}")
-        self._earlier_states.check(execution.turn.state, self.turns_seen, is_last_turn=not waits)
+        self._earlier_states.check(execution.turn.used_state(), self.turns_seen, is_last_turn=not waits)
 
     def _replay(self, past: list[Json]) -> None:
         self.execution.settings.load(past)
@@ -169,7 +169,7 @@ class Invocation:
 
     def _note_state(self, text: str) -> None:
         self._state_text = text
-        self._earlier_states.add(self.execution.turn.state)
+        self._earlier_states.add(self.execution.turn.used_state())
 
     def _advance(self, request: Json, is_live: bool) -> bool:
         """Runs the next turn. True: the handler waits."""

@@ -59,7 +59,7 @@ def _call_effect(turn: Turn, entry: Entry, call: Callable[[str], Any]) -> Any:
     except (Refused, FinalError):
         turn.fail_finally(CONTEXT_IN_EFFECT)
     finally:
-        if turn.final_error or turn.summarise_changes() != before:
+        if turn.final_error or turn.has_changed_since(before):
             turn.fail_finally(CONTEXT_IN_EFFECT)
 
 

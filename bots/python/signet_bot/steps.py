@@ -72,7 +72,7 @@ class Attempt:
             self.invocation.note_alteration(assigning_step=self.step.name)
         elif variables and variables.was_resized():
             self.invocation.note_alteration()
-        if self._turn.summarise_changes() != before:
+        if self._turn.has_changed_since(before):
             self.invocation.note_alteration(of_context=True)
             return self._fail_finally(CONTEXT_IN_STEP)
         return out

@@ -14,6 +14,9 @@ from .values import check_stored
 from .wrapped_state import split_state
 
 
+_UNUSED: Any = object()
+
+
 def _dump(state: Any) -> str:
     return "null" if state is None else dump_json(state)
 
@@ -35,7 +38,7 @@ class Turn:
         )
         #: A replay needs the state of this request.
         self.keeps_state = self._initial_state != known_state
-        self.state = _load(self._initial_state)
+        self._state = _UNUSED  # a turn that does not use its state neither copies nor compares it
         self.outputs = Outputs(cancellations)
         self.random: Any = None  # c.random, once it is used
         self.shared_generator: random.Random | None = None  # of the module random, once this turn has used it
@@ -49,8 +52,20 @@ class Turn:
         self.refusal: Refused | None = None
         self.failed_effect: tuple[str, BaseException] | None = None
 
+    def read_state(self) -> Any:
+        if self._state is _UNUSED:
+            self._state = _load(self._initial_state)
+        return self._state
+
+    def set_state(self, state: Any) -> None:
+        self._state = state
+
+    def used_state(self) -> Any:
+        """None if the handler has neither read nor set it."""
+        return None if self._state is _UNUSED else self._state
+
     def undo(self, keeps_wait: bool) -> None:
-        self.state = _load(self._initial_state)
+        self._state = _UNUSED
         self.outputs = Outputs([] if keeps_wait else self.outputs.cancellations)
 
     def finish(self) -> None:
@@ -84,30 +99,36 @@ class Turn:
         self.lacking = None
 
     def state_text(self) -> str:
-        return _dump(self.state)
+        return self._initial_state if self._state is _UNUSED else _dump(self._state)
 
     def has_changed_state(self) -> bool:
         """Only for a live turn, whose request always has the state."""
         assert "has_state" not in self.request
-        return self.state != split_state(self.request)[0]
+        return self._state is not _UNUSED and self._state != split_state(self.request)[0]
 
     def checked_state_text(self) -> str:
         """Raises Error if the node cannot store the state."""
         if not self.has_changed_state():
             return self.state_text()
-        check_stored(self.state, "the state")
+        check_stored(self._state, "the state")
         text = self.state_text()
         if len(text) > limits.STATE_BYTES.most:  # the stored form is never longer
-            limits.STATE_BYTES.check(text_size(compact_json(self.state)))
+            limits.STATE_BYTES.check(text_size(compact_json(self._state)))
         return text
 
     def began_with(self, state_text: str) -> bool:
         return state_text == self._initial_state
 
     def summarise_changes(self) -> tuple[Any, ...]:
-        """A value that differs once the handler has added to the result of this turn, or has drawn a random number."""
+        """For has_changed_since()."""
         drawn = self.random.getstate() if type(self.random) is random.Random else None
-        return repr(self.state), self.outputs.revision, drawn
+        return None if self._state is _UNUSED else repr(self._state), self.outputs.revision, drawn
+
+    def has_changed_since(self, summary: tuple[Any, ...]) -> bool:
+        """Whether the handler has added to the result of this turn, or has drawn a random number."""
+        if summary[0] is None and self._state is not _UNUSED:  # reading the state is no change
+            summary = repr(_load(self._initial_state)), *summary[1:]
+        return self.summarise_changes() != summary
 
     def summarise_draws(self) -> list[Any]:
         """How far it has advanced each source of UUIDs and random values. Empty: it has drawn nothing."""

@@ -132,6 +132,25 @@ class Steps(unittest.TestCase):
 
         self.assertEqual(outcome(work), "No.")
 
+    def test_a_step_that_is_the_first_to_use_the_state_may_read_it_but_not_change_it(self):
+        async def handler(c):
+            c.state = [1]
+            await c.sleep(0)
+            try:
+                c.reply(str(await c.run("use", lambda key: use(c))))
+            except signet_bot.CallFailed as failure:
+                c.reply(str(failure))
+
+        for use, expected in (
+            (lambda c: c.state, "[1]"),
+            (lambda c: c.state.append(2), "cannot change the context"),
+            (lambda c: setattr(c, "state", None), "cannot change the context"),
+        ):
+            world, alice = start(handler)
+            world.advance(1)
+            self.assertIn(expected, alice.got())
+            self.assertEqual(world.state("user", alice.id), [1])
+
     def test_a_function_without_a_key_is_refused_at_its_line(self):
         self.assertRegex(outcome(lambda: 1), r"steps.py:\d+: the function of a step takes one argument")
         self.assertIn("takes one argument", outcome(lambda item=1: item))
