@@ -5,7 +5,7 @@ import json
 from typing import Any
 
 from .errors import Refused
-from .protocol import Json, read_bytes
+from .protocol import Json, read_bytes, read_text
 
 
 class Cause:
@@ -26,10 +26,10 @@ class Cause:
         return read_bytes(self.message or self.timer or self.mail or {}, "text")
 
     def text(self) -> str:
-        try:
-            return self.body().decode()
-        except UnicodeDecodeError:
-            raise Refused("What you have sent is no text.") from None
+        text = read_text(self.message or self.timer or self.mail or {})
+        if not isinstance(text, str):
+            raise Refused("What you have sent is no text.")
+        return text
 
     def object(self) -> Any:
         try:

@@ -10,6 +10,7 @@ Stored data: the first three, and QUESTION in their place, must stay as the SDK 
 """
 from __future__ import annotations
 
+import functools
 import hashlib
 from typing import Any
 
@@ -38,6 +39,12 @@ def _digest(part: Any) -> str:
 NO_CONTENTS = _digest([])
 
 
+@functools.lru_cache(maxsize=256, typed=True)
+def _digest_lone_step(name: str) -> str:
+    """ASKED and CONTENTS of a turn that only starts this step."""
+    return f"{_digest([[], [], 'one', [(name, '')]])} {NO_CONTENTS}"
+
+
 def _content(item: Json) -> Any:
     return item.get("text", item.get("base64"))
 
@@ -48,6 +55,7 @@ class Fingerprints:
         self._is_pinned = False  # until then, the invocation continues on the newest release without notice
         self._has_lacked_rows = False
         self._turns_of_other_releases = 0
+        self._quiet_turn = "null", ""  # the state and OUTPUTS of the last turn that has sent and written nothing
 
     def load(self, past: list[Json], turns_before: int) -> None:
         """Call it before these turns are replayed."""
@@ -68,14 +76,19 @@ class Fingerprints:
             text = QUESTION
         else:
             self._is_pinned = True
-            text = self._digest_asked(names, suspension.shape())
+            if suspension.lone_step and not (journal.opened or outputs.mail):
+                text = _digest_lone_step(suspension.lone_step.name)
+            else:
+                text = self._digest_asked(names, suspension.shape())
         if draws := execution.turn.summarise_draws():
             text += " #" + _digest(draws)
         if not (self._is_pinned and execution.settings.is_reproducible):
             return text
-        if not outputs.revision and state_text == "null":  # this keeps the usual turn between two steps short
-            return text + " +"
-        return f"{text} +{self._digest_outputs(state_text)}"
+        if outputs.revision:
+            return f"{text} +{self._digest_outputs(state_text)}"
+        if state_text != self._quiet_turn[0]:
+            self._quiet_turn = state_text, "" if state_text == "null" else self._digest_outputs(state_text)
+        return f"{text} +{self._quiet_turn[1]}"
 
     def _digest_asked(self, names: list[str], shape: list[Any]) -> str:
         execution = self._execution

@@ -7,7 +7,7 @@ from typing import Any, Callable, NamedTuple
 from .errors import CallFailed, Error, Refused, failure_of
 from .journal import Entry
 from .json_text import parse_json
-from .protocol import NO_DEADLINE, Json, as_text, read_bytes
+from .protocol import NO_DEADLINE, Json, read_bytes, read_text
 
 
 class StepFunction(NamedTuple):
@@ -63,15 +63,15 @@ class Member:
             return None
         if not (answer := self.answer):
             raise self.failure or Error("a call has no result before it is awaited")
-        body, type = read_bytes(answer, "text"), answer["type"]
-        text: Any = as_text(body)
+        type = answer["type"]
+        text: Any = read_text(answer)
         if self.step and type in ("failed", "late"):
             sentence = f'The step "{self.step.name}" failed: {text}'
             raise failure_of(self.subject, sentence, late=type == "late", is_given_up=True)
         if answer["kind"] != "answer" or not type:
             raise failure_of(self.subject, text or ("" if self.step else "The answer was erased."))
         if self.step and type == "bytes":
-            return body
+            return read_bytes(answer, "text")
         try:
             return text if type == "text" else parse_json(text)
         except ValueError:

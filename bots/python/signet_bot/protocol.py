@@ -32,6 +32,11 @@ def read_bytes(fields: Json, text_field: str) -> bytes:
     return fields.get(text_field, "").encode()
 
 
+def read_text(fields: Json) -> str | bytes:
+    """Bytes only if the content is not UTF-8."""
+    return as_text(read_bytes(fields, "text")) if "base64" in fields else fields.get("text", "")
+
+
 def write_bytes(value: str | bytes, text_field: str) -> Json:
     if isinstance(value, str):
         value.encode()  # raises for what no line can carry
@@ -48,7 +53,8 @@ def content_size(fields: Json, text_field: str = "text") -> int:
     """The length of read_bytes()."""
     if "base64" in fields:
         return len(fields["base64"]) * 3 // 4
-    return text_size(fields.get(text_field, ""))
+    text = fields.get(text_field, "")
+    return len(text) if text.isascii() else len(text.encode())
 
 
 def text_size(text: str) -> int:

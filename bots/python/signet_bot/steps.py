@@ -22,7 +22,7 @@ def _encode(result: Any) -> Json:
     try:
         check_value(result, "its result", False)
         if isinstance(result, str):
-            return {"type": "text", "text": result}
+            return {"type": "text", "text": str.__str__(result)}  # like a replay, the next turn gets no subclass
         return {"type": "json", "text": compact_json(result)}
     except (RecursionError, ValueError):
         raise Error("its result contains itself, or exceeds the limits of JSON") from None

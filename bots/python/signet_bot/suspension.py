@@ -11,7 +11,7 @@ from .cause import Cause
 from .errors import CANCELLED, LATE, CallFailed, Error, failure_of
 from .journal import Journal
 from .limits import WAITS_MAX
-from .members import Member
+from .members import Member, StepFunction
 from .protocol import NO_DEADLINE, SIGNAL_SENDER, STEP_SENDER, Json, address_of, content_size, read_bytes
 
 AWAITS_GROUP = "signet:wait"
@@ -30,10 +30,14 @@ def _count(counts: dict[tuple[str, str], int], what: str, name: str) -> int:
     return earlier
 
 
+def _is_plain_outcome(mail: Json) -> bool:
+    return mail["actor"].startswith(STEP_SENDER) and "cancelled" not in mail
+
+
 class Suspension:
     """Each answer costs the same, however large the group is.
 
-    Invariants: `_unfinished` counts the members that have not ended, and at most WAITS_MAX steps run at once.
+    Invariants: while it lasts, `_unfinished` counts the members that have not ended, and at most WAITS_MAX steps run at once.
     """
 
     def __init__(self, kind: str, members: list[Member]) -> None:
@@ -53,12 +57,11 @@ class Suspension:
         self._signals: dict[str, list[Member]] = {}
         self._senders: list[str] = []
         self.step_count = 0
+        #: The step of a plain `await c.run(...)`. This most frequent wait skips the bookkeeping of a group.
+        self.lone_step = members[0].step if kind == "one" else None
+        self.is_lone_call = kind == "one" and bool(members[0].mail)
         #: The signal that is the whole result of the wait, once that has ended.
         self.lone_signal: Json | None = None
-
-    @property
-    def is_lone_call(self) -> bool:
-        return self.kind == "one" and bool(self.members[0].mail) and not self._timeouts_ms
 
     @property
     def needs_recorded_settings(self) -> bool:
@@ -77,6 +80,7 @@ class Suspension:
 
     def add_timeout(self, due_ms: int) -> None:
         self._timeouts_ms.append(due_ms)
+        self.lone_step, self.is_lone_call = None, False
 
     def shape(self) -> list[Any]:
         """The part of the fingerprint that describes a group. It has no durations, so they can depend on settings."""
@@ -92,6 +96,8 @@ class Suspension:
     def start(self, request: Json, journal: Journal, senders: list[str]) -> None:
         """`request` is the turn in which it starts, and `senders` are the other bots that may send signals."""
         self._began_ms, self._senders = request["now_ms"], senders
+        if self.lone_step:
+            return self._start_lone_step(self.lone_step, journal)
         counts: dict[tuple[str, str], int] = {}
         for index, each in enumerate(self.members):
             each.due_ms = min(self._began_ms + each.duration_ms, NO_DEADLINE)
@@ -111,6 +117,12 @@ class Suspension:
             if not self._is_large:  # otherwise its first calls may not fit this turn
                 self._send_calls()
 
+    def _start_lone_step(self, step: StepFunction, journal: Journal) -> None:
+        member = self.members[0]
+        member.due_ms, member.entry = NO_DEADLINE, journal.open_step(0, step.name, 0)
+        self._by_deadline, self._new_steps = [member], [{"index": 0, "name": step.name, **step.policy}]
+        self.step_count = self._running_steps = 1
+
     def _queue_step(self, index: int) -> None:
         step = self.members[index].step
         assert step
@@ -127,6 +139,8 @@ class Suspension:
     def journal_fields(self) -> Json:
         if self.is_lone_call:
             return {"awaits": self.awaits}
+        if self.lone_step:
+            return {"awaits": AWAITS_GROUP, "blocks": True, "deadline_ms": NO_DEADLINE, "steps": self._new_steps}
         fields = {"awaits": AWAITS_GROUP, "blocks": True, "deadline_ms": self._deadline_ms()}
         if self._interruption:
             return fields
@@ -142,6 +156,9 @@ class Suspension:
     def take(self, request: Json, journal: Journal) -> bool:
         """Whether the wait has ended with the cause of this turn."""
         mail = request.get("mail")
+        if self.lone_step and mail and _is_plain_outcome(mail) and "again" not in request:
+            self.members[journal.record_outcome(mail)].has_ended = True
+            return True
         if mail and mail.get("cancelled"):
             self._interruption = CallFailed(CANCELLED, cancelled=True)
             self._interruption.subject = self._unfinished_subject()

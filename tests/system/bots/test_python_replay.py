@@ -113,6 +113,11 @@ class Continuation(unittest.TestCase):
             self.start_step(300, closing)
             self.bot.read(), self.bot.read()
 
+    def test_a_continued_turn_gets_a_plain_text_for_a_subclass_of_str(self):
+        self.start_step(10, self.begin("type('Name', (str,), {})('a')|type(c.state)"))
+        self.bot.read()
+        self.assertIn("<class 'str'>", self.bot.read()["send"][0]["text"])
+
     def test_a_continued_turn_stops_before_an_effect_and_cannot_end_the_process(self):
         for code, field in ("c.effect('pay', lambda key: sys.exit())", "begin"), ("sys.exit()", "error"):
             self.start_step(10, self.begin("1|" + code))
