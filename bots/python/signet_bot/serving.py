@@ -3,18 +3,14 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import ctypes
-import functools
 import itertools
-import os
 import re
-import stat
 import sys
 import threading
-from typing import BinaryIO, Callable, Iterator
+from typing import Callable, Iterator
 
 from .checkpoint_socket import checkpoint_socket
-from .json_text import dump_json, parse_json
+from .lines import ResultWriter, claim_input, claim_output
 from .protocol import Json
 from .row_socket import row_socket
 from .runner import Runner
@@ -26,16 +22,6 @@ from .witness import witness
 THREAD_STACK_BYTES = 2 * 1024 * 1024
 
 
-@functools.cache
-def claim_output() -> BinaryIO:
-    """Reserves standard output for the protocol. From now on, whatever Python or C code prints goes to the log."""
-    results = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)
-    if sys.__stdout__:
-        sys.__stdout__.reconfigure(line_buffering=True, errors="backslashreplace")
-    return results
-
-
 def prepare_script(source: bytes) -> None:
     """A packaged script calls this before its own code, so that nothing that its imports print can precede a result on its line.
 
@@ -44,34 +30,6 @@ def prepare_script(source: bytes) -> None:
     names = re.findall(rb"(\w+) *= *(?:signet_bot\.)?Bot\(", source) if b"signet_bot" in source else []
     if any(name + b".run()" in source for name in names):
         claim_output()
-
-
-class ResultWriter:
-    """Any thread may write. What was printed before a result reaches the log first."""
-
-    def __init__(self) -> None:
-        self._results, self._lock = claim_output(), threading.Lock()
-        self._flush_c_streams = ctypes.PyDLL(None).fflush
-
-    def end_open_line(self) -> None:
-        """An import may have left one."""
-        if stat.S_ISSOCK(os.fstat(self._results.fileno()).st_mode):  # a node reads it
-            self._results.write(b"\n")
-        self._flush_log()
-
-    def write(self, result: Json) -> None:
-        line = (dump_json(result) + "\n").encode()
-        self._flush_log()
-        with self._lock:
-            self._results.write(line)
-            self._results.flush()
-
-    def _flush_log(self) -> None:
-        """Python buffers incomplete lines, and the C library buffers everything that an extension prints."""
-        for stream in sys.__stdout__, sys.__stderr__:
-            if stream and not stream.closed:
-                stream.flush()
-        self._flush_c_streams(None)
 
 
 def serve(manifest: Json, runner: Runner) -> None:
@@ -91,14 +49,13 @@ def serve(manifest: Json, runner: Runner) -> None:
     writer.end_open_line()
     row_socket.open()
     checkpoint_socket.open()
-    requests = map(parse_json, map(bytes.decode, map(bytes.rstrip, os.fdopen(os.dup(0), "rb"))))
-    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # a handler that reads its input finds it empty
+    requests = claim_input(writer)
     threading.stack_size(THREAD_STACK_BYTES)
     parallel = manifest.get("parallel", 1)
     with _in_threads(handle, parallel) if parallel > 1 else contextlib.nullcontext(handle) as start_turn:
         for request in requests:
             if "step" in request or "stop" in request:  # the node uses this process for steps
-                return StepServer(runner, itertools.chain([request], requests), start_turn, writer.write).serve()
+                return StepServer(runner, itertools.chain([request], requests), start_turn, writer).serve()
             start_turn(request)
 
 

@@ -3,6 +3,9 @@
 Handing a step to another thread costs more than a short step and its turn together. So the thread that reads the requests
 runs a step itself if the recent steps from the same line were quick. If it then does not return, the main thread lets another
 thread read.
+
+The result of a step is written at once. That of its turn may wait for the result of the next quick step, because the node
+loses nothing with it: it repeats a turn that does not arrive.
 """
 from __future__ import annotations
 
@@ -12,6 +15,7 @@ import time
 from typing import Callable, Iterator
 
 from .failures import describe
+from .lines import ResultWriter
 from .protocol import Json
 from .runner import Runner
 from .steps import Attempt
@@ -54,9 +58,9 @@ class StepServer:
         runner: Runner,
         requests: Iterator[Json],
         start_turn: Callable[[Json], None],
-        write: Callable[[Json], None],
+        writer: ResultWriter,
     ) -> None:
-        self._runner, self._requests, self._start_turn, self._write = runner, requests, start_turn, write
+        self._runner, self._requests, self._start_turn, self._writer = runner, requests, start_turn, writer
         self._threads = GrowingPool()
         self._running: dict[int, Attempt] = {}
         self._quick_places = QuickPlaces()
@@ -86,6 +90,8 @@ class StepServer:
     def _read(self) -> None:
         """Returns at the end of the input, or when another thread has taken over."""
         for request in self._requests:
+            if "journal" in request or "step" not in request:  # nothing limits the time of a replay or a turn
+                self._writer.flush()
             if "stop" in request:
                 self._stop(request["id"])
             elif "step" not in request:
@@ -104,15 +110,15 @@ class StepServer:
         id, read_at = request["id"], time.monotonic()
         attempt = self._runner.prepare_step(request)
         if isinstance(attempt, dict):
-            self._write({"id": id, **attempt})
+            self._writer.write({"id": id, **attempt})
             return True
         self._running[id] = attempt
         if attempt.step.place not in self._quick_places:
             try:
-                self._threads.submit(functools.partial(self._run, id, attempt, read_at))
+                self._threads.submit(functools.partial(self._run_in_pool, id, attempt, read_at))
             except RuntimeError as why:
                 del self._running[id]
-                self._write({"id": id, **describe(why)})
+                self._writer.write({"id": id, **describe(why)})
             return True
         assert not self._inline
         self._inline[id] = attempt
@@ -120,12 +126,19 @@ class StepServer:
         if not self._should_watch.is_set():
             self._should_watch.set()
         self._run(id, attempt, read_at)
-        return self._inline.pop(id, None) is not None
+        if self._inline.pop(id, None):
+            return True
+        self._writer.flush()
+        return False
+
+    def _run_in_pool(self, id: int, attempt: Attempt, read_at: float) -> None:
+        self._run(id, attempt, read_at)
+        self._writer.flush()
 
     def _run(self, id: int, attempt: Attempt, read_at: float) -> None:
         began_at = time.monotonic()
         try:
-            result = attempt.run(lambda text: self._write({"id": id, "progress": text}))
+            result = attempt.run(lambda text: self._writer.write({"id": id, "progress": text}))
         except Exception as why:  # such as a MemoryError while the result is encoded
             result = describe(why)
         ended_at = time.monotonic()
@@ -134,8 +147,9 @@ class StepServer:
         result["id"] = id
         if "then" in attempt.request and "mail" in result and (slot := self._runner.claim(attempt)):
             result["continued_ms"] = int((ended_at - read_at) * 1000)
-            self._write(result)
-            result = self._runner.continue_turn(attempt, slot, result)
+            self._writer.write(result)
+            self._writer.defer(self._runner.continue_turn(attempt, slot, result))
             if time.monotonic() - ended_at > WATCH_INTERVAL_S:
                 self._quick_places.require(attempt.step.place, 1)
-        self._write(result)
+        else:
+            self._writer.write(result)

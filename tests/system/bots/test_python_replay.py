@@ -113,6 +113,22 @@ class Continuation(unittest.TestCase):
             self.start_step(300, closing)
             self.bot.read(), self.bot.read()
 
+    def test_a_finished_turn_does_not_wait_for_the_next_step_or_handler_to_end(self):
+        for hanging in "gate.wait(60)", "1|gate.wait(60)":
+            quick, stuck = self.begin("1"), self.begin("1;" + hanging)
+            for id in range(10, 500, 2):  # the reading thread now runs these steps itself
+                self.start_step(id, quick, key=id)
+                self.bot.read(), self.bot.read()
+            self.start_step(500, stuck, key=2)
+            self.bot.read(), self.bot.read()
+            self.bot.write(
+                {"id": 600, "step": 0, "journal": quick, "then": request(601, mail=OUTCOME)},
+                {"id": 700, "step": 0, "cache": cache(2, 2), "then": request(701, mail=OUTCOME)},
+            )
+            early = {self.bot.read()["id"] for _ in range(3 if "|" in hanging else 2)}
+            self.assertEqual(early - {700}, {600, 601})
+            self.setUp()
+
     def test_a_continued_turn_gets_a_plain_text_for_a_subclass_of_str(self):
         self.start_step(10, self.begin("type('Name', (str,), {})('a')|type(c.state)"))
         self.bot.read()
