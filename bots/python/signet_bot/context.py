@@ -6,7 +6,7 @@ from typing import Any, Callable, Iterable, NoReturn
 
 from . import attachments, limits, messages, outside, timers
 from .diagnostics import current_run
-from .errors import Error, Refused, place_of_caller
+from .errors import Error, Refused, frame_of_caller, place_of
 from .execution import Execution
 from .keys import decode_key, encode_key
 from .members import Member, StepFunction
@@ -30,6 +30,8 @@ def _make_policy(timeout_ms: float, attempts: int | None, retry_ms: float | None
     policy = {"timeout_ms": _milliseconds(timeout_ms)}
     if not 1 <= policy["timeout_ms"] <= 24 * HOUR_MS:
         raise Error("the timeout of a step must be from 1 ms to 24 hours")
+    if attempts is None and retry_ms is None:
+        return policy
     if attempts is not None:
         policy["attempts"] = attempts
     if retry_ms is not None:
@@ -254,10 +256,11 @@ class Context:
         if not (isinstance(name, str) and name and callable(function)):
             raise Error('c.run takes a name and a function, as in c.run("charge", lambda key: charge(order, key))')
         check_takes_key(function)
-        policy, place = _make_policy(timeout_ms, attempts, retry_ms), place_of_caller()
+        policy, caller = _make_policy(timeout_ms, attempts, retry_ms), frame_of_caller()
         if self._execution.observe_step:
             self._execution.observe_step(name, function)
-        bound, variables = bind_variables(function)
+        bound, variables = bind_variables(function, caller)
+        place = place_of(caller)
         return Call(self._execution, Member(step=StepFunction(name, bound, variables, policy, place)), place)
 
     def signal(self, type: str) -> Signal:

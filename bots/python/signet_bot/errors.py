@@ -50,12 +50,15 @@ class Lacking(BaseException):
 
 def frame_of_caller() -> types.FrameType:
     """The innermost frame outside this package."""
-    frame = sys._getframe()
+    frame = sys._getframe(1)
     while frame.f_back and frame.f_globals.get("__package__") == __package__:
         frame = frame.f_back
     return frame
 
 
-def place_of_caller() -> str:
-    frame = frame_of_caller()
+def place_of(frame: types.FrameType) -> str:
     return f"{frame.f_code.co_filename}:{frame.f_lineno}"
+
+
+def place_of_caller() -> str:
+    return place_of(frame_of_caller())

@@ -5,7 +5,7 @@ import functools
 from types import CellType, FrameType, FunctionType, SimpleNamespace
 from typing import Any, Callable
 
-from .errors import Error, frame_of_caller, place_of_caller
+from .errors import Error, place_of_caller
 
 HAS_STAR_ARGUMENTS = 0x04  # inspect.CO_VARARGS, without the cost of that import
 Variable = tuple[str, str]  # its source file and its name
@@ -21,7 +21,7 @@ def check_takes_key(function: Callable[..., Any]) -> None:
             raise Error(f"{place_of_caller()}: the function of a step takes one argument, its idempotency key")
 
 
-def bind_variables(function: Callable[[str], Any]) -> tuple[Callable[[str], Any], list[CellType]]:
+def bind_variables(function: Callable[[str], Any], caller: FrameType) -> tuple[Callable[[str], Any], list[CellType]]:
     """Gives a closure, and the local functions that it uses, the values that the handler's variables have now.
 
     Otherwise all steps from one loop would see its last value. Decorators and functools.partial are followed.
@@ -29,7 +29,7 @@ def bind_variables(function: Callable[[str], Any]) -> tuple[Callable[[str], Any]
     """
     if not _parts_of(function):
         return function, []
-    binder = _Binder(_variables_of_handler())
+    binder = _Binder(_variables_of_handler(caller))
     return binder.bind(function), binder.variables
 
 
@@ -40,7 +40,10 @@ class VariableSnapshot:
         self._values = [(cell, value, _length_of(value)) for cell in variables for value in _parts_of(cell)]
 
     def was_assigned(self) -> bool:
-        return any(not any(each is value for each in _parts_of(cell)) for cell, value, _ in self._values)
+        try:
+            return any(cell.cell_contents is not value for cell, value, _ in self._values)
+        except ValueError:  # the variable was deleted
+            return True
 
     def was_resized(self) -> bool:
         return any(_length_of(value) != length for _, value, length in self._values)
@@ -86,18 +89,20 @@ def _length_of(value: Any) -> int:
     return len(value) if type(value) in (list, dict, set, bytearray) else 0
 
 
-def _variables_of_handler() -> set[Variable]:
+def _variables_of_handler(frame: FrameType | None) -> set[Variable]:
     """Those that closures can capture, in the frames between c.run and the part of the SDK that runs the handler."""
     names: set[Variable] = set()
-    frame: FrameType | None = frame_of_caller()
     while frame and frame.f_globals.get("__package__") != __package__:
-        names.update((frame.f_code.co_filename, name) for name in frame.f_code.co_cellvars)
+        code = frame.f_code
+        for name in code.co_cellvars:
+            names.add((code.co_filename, name))
         frame = frame.f_back
     return names
 
 
 def _captured_by(function: FunctionType) -> list[Variable]:
-    return [(function.__code__.co_filename, name) for name in function.__code__.co_freevars]
+    code = function.__code__
+    return [(code.co_filename, name) for name in code.co_freevars]
 
 
 def _parts_of(value: Any) -> list[Any]:
@@ -126,6 +131,8 @@ class _Binder:
         self._copies: dict[int, Any] = {}
 
     def bind(self, value: Any) -> Any:
+        if not callable(value) and type(value) is not CellType:
+            return value
         if id(value) in self._copies or not self._reaches_handler(value, set()):
             return self._copies.get(id(value), value)
         if isinstance(value, CellType):
@@ -152,9 +159,10 @@ class _Binder:
             self._copy_cell(cell) if name in self._names else self.bind(cell)
             for name, cell in zip(_captured_by(function), function.__closure__ or ())
         )
-        defaults = tuple(map(self.bind, function.__defaults__ or ()))
+        defaults = function.__defaults__ and tuple(map(self.bind, function.__defaults__))
         copy = FunctionType(function.__code__, function.__globals__, function.__name__, defaults, cells)
-        copy.__kwdefaults__, copy.__dict__ = self._bind_values(function.__kwdefaults__ or {}), function.__dict__
+        copy.__kwdefaults__ = function.__kwdefaults__ and self._bind_values(function.__kwdefaults__)
+        copy.__dict__ = function.__dict__
         return copy
 
     def _copy_cell(self, cell: CellType) -> CellType:

@@ -14,7 +14,7 @@ SUSPENDED_IN_STATE = (
 def split_state(request: Json) -> tuple[Any, list[Json]]:
     """The state, and the turns of a handler that is suspended in it."""
     state = request.get("state")
-    if isinstance(state, dict) and state.keys() == {"$state", "$past"}:
+    if isinstance(state, dict) and "$past" in state and state.keys() == {"$state", "$past"}:
         return state["$state"], state["$past"]
     return state, []
 
@@ -25,9 +25,9 @@ def join_state(state: Any, past: list[Json]) -> Any:
 
 def ends_call_in_state(request: Json) -> bool:
     """Whether the cause is the answer or the deadline for which a handler waits that is suspended in the state."""
-    mail, timer, past = request.get("mail", {}), request.get("timer", {}), split_state(request)[1]
-    if not past:
+    if not (past := split_state(request)[1]):
         return False
+    mail, timer = request.get("mail", {}), request.get("timer", {})
     if is_answer(mail):
         return (past[-1]["number"], past[-1]["calls"]) == (mail.get("call"), address_of(mail))
     return (timer.get("name"), timer.get("text")) == (CALL_TIMER, past[-1]["calls"])
