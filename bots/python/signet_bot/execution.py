@@ -63,12 +63,10 @@ class Execution:
         suspension = self.waits.suspension
         if suspension and suspension.kind == "ask":  # the person's answer is awaited like a new message
             self._has_replied_to_person = False
-        elif any(
-            each.get("to", self.cause.user) == self.cause.user
-            for each in self.turn.outputs.messages
-            if "audience" not in each
-        ):
-            self._has_replied_to_person = True
+            return
+        for each in self.turn.outputs.messages:
+            if "audience" not in each and each.get("to", self.cause.user) == self.cause.user:
+                self._has_replied_to_person = True
 
     @property
     def is_awaited(self) -> bool:

@@ -22,7 +22,7 @@ from .protocol import Json
 from .routing import Route
 from .suspension import Suspension
 from .turn import Turn
-from .wrapped_state import join_state, split_state
+from .wrapped_state import join_state
 
 RETURNED_VALUE = (
     "the handler returned a value, which its caller does not receive; pass it to c.reply, or return nothing"
@@ -272,7 +272,7 @@ class Invocation:
         if self._ending and execution.failure is None and not execution.is_query:
             out |= self._ending
         # Stored data: a handler that a program of 0.2.0 has suspended stays for a rollback, until another one waits.
-        wrapped = split_state(turn.request)[1]
+        wrapped = turn.wrapped_turns
         kept = [] if "journal" in out else wrapped
         if turn.began_with(state_text) and kept == wrapped:
             return out

@@ -110,7 +110,7 @@ def _size_of(result: Json) -> int:
 
 def read_past_turns(request: Json) -> list[Json]:
     """The request of each earlier turn, with what the node's journal says about it."""
-    return list(map(_read_turn, request.get("journal", ())))
+    return list(map(_read_turn, request["journal"])) if "journal" in request else []
 
 
 def _read_turn(recorded: Json) -> Json:

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 from types import CellType
-from typing import Any, Callable, NamedTuple
+from typing import Any, Callable
 
 from .errors import CallFailed, Error, Refused, failure_of
 from .journal import Entry
@@ -10,12 +10,13 @@ from .json_text import parse_json
 from .protocol import NO_DEADLINE, Json, read_bytes, read_text
 
 
-class StepFunction(NamedTuple):
-    name: str
-    function: Callable[[str], Any]
-    variables: list[CellType]  # its copies of the handler's variables
-    policy: Json
-    place: str
+class StepFunction:
+    def __init__(
+        self, name: str, function: Callable[[str], Any], variables: list[CellType], policy: Json, place: str
+    ) -> None:
+        """`variables` are its copies of the handler's variables."""
+        self.name, self.function, self.variables = name, function, variables
+        self.policy, self.place = policy, place
 
 
 class Member:

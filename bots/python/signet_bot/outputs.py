@@ -104,13 +104,15 @@ class Outputs:
 
     def fields(self) -> Json:
         """Its part of a result."""
-        if not self.revision and not self.cancellations:
-            return {}
-        fields = {
-            "send": self.messages,
-            "timers": self.timers,
-            "seal": self.seals,
-            "mail": self.cancellations + self.mail,
-            "rows": list(self.rows.values()),
-        }
-        return {name: value for name, value in fields.items() if value}
+        fields: Json = {}
+        if self.messages:
+            fields["send"] = self.messages
+        if self.timers:
+            fields["timers"] = self.timers
+        if self.seals:
+            fields["seal"] = self.seals
+        if self.cancellations or self.mail:
+            fields["mail"] = self.cancellations + self.mail
+        if self.rows:
+            fields["rows"] = list(self.rows.values())
+        return fields

@@ -80,8 +80,10 @@ class Runner:
     def continue_turn(self, attempt: Attempt, slot: Slot, result: Json) -> Json:
         """Runs the turn that the result of a step causes, in the handler that claim() has taken."""
         request, invocation = attempt.request["then"], attempt.invocation
-        mail = {name: value for name, value in request["mail"].items() if name not in ("text", "base64")}
-        request["mail"] = {**mail, **result["mail"][0], "actor": mail["actor"]}
+        mail = request["mail"]
+        mail.pop("text", None)
+        mail.pop("base64", None)
+        mail.update(result["mail"][0], actor=mail["actor"])
         request["now_ms"] += result["continued_ms"]
         request["begun"] = False  # the node may discard this turn, so it must stop before an effect
         request["config"] = attempt.request.get("config", {})

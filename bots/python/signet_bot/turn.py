@@ -33,9 +33,9 @@ class Turn:
         self.request = request
         #: The node waits for its result. Otherwise it is being replayed, or is over.
         self.is_live = is_live
-        self._initial_state = (
-            _dump(split_state(request)[0]) if request.get("has_state", True) else known_state or "null"
-        )
+        #: The state of the request, and the turns that a program of 0.2.0 has wrapped with it.
+        self._given_state, self.wrapped_turns = split_state(request)
+        self._initial_state = _dump(self._given_state) if request.get("has_state", True) else known_state or "null"
         #: A replay needs the state of this request.
         self.keeps_state = self._initial_state != known_state
         self._state = _UNUSED  # a turn that does not use its state neither copies nor compares it
@@ -104,7 +104,7 @@ class Turn:
     def has_changed_state(self) -> bool:
         """Only for a live turn, whose request always has the state."""
         assert "has_state" not in self.request
-        return self._state is not _UNUSED and self._state != split_state(self.request)[0]
+        return self._state is not _UNUSED and self._state != self._given_state
 
     def checked_state_text(self) -> str:
         """Raises Error if the node cannot store the state."""
