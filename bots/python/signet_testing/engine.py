@@ -8,9 +8,10 @@ import os
 import shutil
 import subprocess
 import threading
-from typing import Any, Callable
+from typing import Callable
 
-Json = dict[str, Any]
+from signet_bot.protocol import Json
+
 PROTOCOL_VERSION = 1
 NEXT_STEP = "install Signet from the release of this SDK, and add it to PATH or set SIGNET_BINARY to its path"
 

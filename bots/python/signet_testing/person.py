@@ -4,9 +4,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from signet_bot.protocol import as_text, read_bytes, write_bytes
-
-from .engine import Json
+from signet_bot.protocol import Json, read_bytes, read_text, write_bytes
 
 if TYPE_CHECKING:
     from .world import World
@@ -14,7 +12,7 @@ if TYPE_CHECKING:
 
 def value_of(message: Json) -> Any:
     """A text, or the JSON value of an object."""
-    body = as_text(read_bytes(message, "text"))
+    body = read_text(message)
     return body if message["type"] == "text" else json.loads(body)
 
 
@@ -26,7 +24,7 @@ def _encode(what: Any, type: str) -> Json:
 
 
 def _describe(messages: list[Json]) -> str:
-    return next((f"the {each['type']} {as_text(read_bytes(each, 'text'))!r}" for each in messages), "nothing")
+    return next((f"the {each['type']} {read_text(each)!r}" for each in messages), "nothing")
 
 
 class Person:

@@ -7,9 +7,9 @@ import weakref
 from typing import Any, Callable
 
 import signet_bot
-from signet_bot.protocol import write_bytes
+from signet_bot.protocol import Json, write_bytes
 
-from .engine import Engine, Json
+from .engine import Engine
 from .person import Person, value_of
 
 

@@ -1,11 +1,10 @@
 // The socket on which a running handler reads rows. Without it, a turn asks with its result and runs again.
-import { readSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
+import { LineReader } from './line-reader.js'
 import type { Range, RowsWanted, TurnRequest } from './protocol.js'
 
-const LINE_FEED = 10
-
 let socket: number | undefined
-let chunk: Buffer | undefined
+let answers: LineReader | undefined
 
 /** Does nothing unless the node has offered a socket. */
 export function openRowSocket(): void {
@@ -22,22 +21,10 @@ export function readRows(request: TurnRequest, wanted: RowsWanted): Range | unde
   if (open === undefined) return undefined
   socket = undefined // After an interrupted exchange, the next answer would be the wrong one.
   writeFileSync(open, JSON.stringify({ id: request.id, read: wanted }) + '\n')
-  const answer = readLine(open)
+  const answer = (answers ??= new LineReader(open)).read()
   if (answer === undefined) return undefined
   socket = open
   const range: Range | null = JSON.parse(answer)
   if (range) request.ranges = [...(request.ranges ?? []), range]
   return range ?? undefined
-}
-
-/** Nothing follows the line, because only one request is open. */
-function readLine(from: number): string | undefined {
-  chunk ??= Buffer.alloc(65_536)
-  const parts: Buffer[] = []
-  do {
-    const size = readSync(from, chunk)
-    if (size === 0) return undefined
-    parts.push(Buffer.from(chunk.subarray(0, size)))
-  } while (parts.at(-1)?.at(-1) !== LINE_FEED)
-  return Buffer.concat(parts).toString()
 }

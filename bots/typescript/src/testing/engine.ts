@@ -1,8 +1,9 @@
 // The connection to `signet bot world`. tools/cli/world/test_process.hpp describes the protocol.
 import { execFileSync, spawn } from 'node:child_process'
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { LineReader } from '../line-reader.js'
 
 export interface Reply<Value> {
   value: Value
@@ -28,11 +29,9 @@ const NEXT_STEP = 'install Signet from the release of this SDK, and add it to PA
 export class Engine {
   static #shared: Engine | undefined
   readonly #input: number
-  readonly #output: number
+  readonly #output: LineReader
   readonly #closed: number[] = []
   readonly #collector = new FinalizationRegistry<number>((world) => this.#closed.push(world))
-  readonly #chunk = Buffer.allocUnsafe(65_536)
-  #unread = Buffer.alloc(0)
   #queue: Promise<unknown> = Promise.resolve()
   #unfinished = 0
   #isBusy = false
@@ -57,7 +56,7 @@ export class Engine {
     if (child.pid === undefined)
       throw new Error(`the test environment cannot find the program ${program}; ${NEXT_STEP}`)
     this.#input = commands.writer
-    this.#output = replies.reader
+    this.#output = new LineReader(replies.reader)
   }
 
   /** The environment is closed some time after `owner` has been collected. */
@@ -113,16 +112,9 @@ export class Engine {
   }
 
   #readLine(): string {
-    const parts = []
-    while (!this.#unread.includes('\n')) {
-      parts.push(Buffer.from(this.#unread))
-      this.#unread = this.#chunk.subarray(0, readSync(this.#output, this.#chunk))
-      if (this.#unread.length === 0) throw new Error('its output has ended')
-    }
-    const end = this.#unread.indexOf('\n')
-    parts.push(this.#unread.subarray(0, end))
-    this.#unread = this.#unread.subarray(end + 1)
-    return Buffer.concat(parts).toString()
+    const line = this.#output.read()
+    if (line === undefined) throw new Error('its output has ended')
+    return line
   }
 }
 
