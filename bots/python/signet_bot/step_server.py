@@ -24,30 +24,40 @@ from .threads import GrowingPool
 QUICK_FUNCTION_S = 0.0002
 #: A step and its turn delay the other requests by at most twice this time.
 WATCH_INTERVAL_S = 0.005
-QUICK_RUNS_NEEDED_MAX = 200
+# Both are counted in quick runs.
+CREDIT_MAX, DEBT_MAX = 50, 200
 
 
 class QuickPlaces:
-    """The lines whose steps the reading thread runs. The slower a step was, the more quick ones have to follow it.
+    """The lines whose steps the reading thread runs. Each quick run earns QUICK_FUNCTION_S, with which slow ones are paid.
 
+    On a busy machine, any step can look slow, so a line keeps some credit for that.
     Any thread may use it. A lost update only changes where a step runs.
     """
 
     def __init__(self) -> None:
-        self._quick_runs_needed: dict[str, int] = {}
+        self._balances: dict[str, int] = {}
 
     def __contains__(self, place: str) -> bool:
-        return self._quick_runs_needed.get(place) == 0
+        return self._balances.get(place, -1) >= 0
 
     def note_run(self, place: str, duration_s: float) -> None:
-        needed = self._quick_runs_needed.get(place, 1)
         if duration_s >= QUICK_FUNCTION_S:
-            self.require(place, min(int(duration_s / QUICK_FUNCTION_S), QUICK_RUNS_NEEDED_MAX))
-        elif needed:
-            self._quick_runs_needed[place] = needed - 1
+            self._charge(place, duration_s, DEBT_MAX)
+        elif (balance := self._balances.get(place, -1)) < CREDIT_MAX:
+            self._balances[place] = balance + 1
 
-    def require(self, place: str, quick_runs: int) -> None:
-        self._quick_runs_needed[place] = max(self._quick_runs_needed.get(place, 0), quick_runs)
+    def note_stuck_run(self, place: str) -> None:
+        """The next steps of the line may hang too, so it loses all its credit."""
+        self._balances[place] = min(self._balances.get(place, -1), -CREDIT_MAX)
+
+    def note_slow_turn(self, place: str) -> None:
+        """The usual reason is that the thread had to wait for a CPU core, which more threads would make worse."""
+        self._charge(place, WATCH_INTERVAL_S, 1)
+
+    def _charge(self, place: str, duration_s: float, debt_max: int) -> None:
+        balance = self._balances.get(place, -1)
+        self._balances[place] = min(balance, max(balance - int(duration_s / QUICK_FUNCTION_S), -debt_max))
 
 
 class StepServer:
@@ -78,8 +88,10 @@ class StepServer:
             count, ids = self._inline_count, list(self._inline)
             time.sleep(WATCH_INTERVAL_S)
             if ids and (stuck := self._inline.pop(ids[0], None)):
-                # Outside of the function, the usual reason is that the process had to wait for a CPU core.
-                self._quick_places.require(stuck.step.place, QUICK_RUNS_NEEDED_MAX if ids[0] in self._running else 1)
+                if ids[0] in self._running:
+                    self._quick_places.note_stuck_run(stuck.step.place)
+                else:
+                    self._quick_places.note_slow_turn(stuck.step.place)
                 self._threads.submit(self._read, may_wait=True)
                 del stuck
             elif count == self._inline_count:
@@ -150,6 +162,6 @@ class StepServer:
             self._writer.write(result)
             self._writer.defer(self._runner.continue_turn(attempt, slot, result))
             if time.monotonic() - ended_at > WATCH_INTERVAL_S:
-                self._quick_places.require(attempt.step.place, 1)
+                self._quick_places.note_slow_turn(attempt.step.place)
         else:
             self._writer.write(result)

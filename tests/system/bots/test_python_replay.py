@@ -15,6 +15,7 @@ import unittest
 import uuid
 
 import signet_bot
+from signet_bot.step_server import DEBT_MAX, QuickPlaces
 from tests.system.bots import SDK
 from tests.system.bots.bot_process import BotProcess, request
 
@@ -146,6 +147,43 @@ class Continuation(unittest.TestCase):
         self.start_step(10, journal)
         self.assertNotIn("continued_ms", self.bot.read())
         self.assertEqual(self.bot.end(), 0)
+
+
+class StepsOfTheReadingThread(unittest.TestCase):
+    def setUp(self):
+        self.places = QuickPlaces()
+        self.assertNotIn("line", self.places)
+        self.run_quickly(1_000)
+
+    def run_quickly(self, count):
+        for _ in range(count):
+            self.places.note_run("line", 0)
+
+    def test_a_rare_delay_is_forgiven_and_a_series_is_not(self):
+        for _ in range(10):
+            self.places.note_run("line", 0.004)
+            self.assertIn("line", self.places)
+            self.run_quickly(20)
+        for _ in range(3):
+            self.places.note_run("line", 0.004)
+        self.assertNotIn("line", self.places)
+
+    def test_a_stuck_step_is_not_forgiven(self):
+        self.places.note_stuck_run("line")
+        self.run_quickly(10)
+        self.places.note_slow_turn("line")
+        self.run_quickly(10)
+        self.assertNotIn("line", self.places)
+        self.places.note_run("line", 3_600)
+        self.run_quickly(DEBT_MAX)
+        self.assertIn("line", self.places)
+
+    def test_slow_turns_leave_the_reading_thread_until_the_next_quick_one(self):
+        for _ in range(10):
+            self.places.note_slow_turn("line")
+        self.assertNotIn("line", self.places)
+        self.run_quickly(1)
+        self.assertIn("line", self.places)
 
 
 class CachedHandlers(unittest.TestCase):
