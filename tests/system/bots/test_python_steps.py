@@ -171,6 +171,9 @@ class JsonText(unittest.TestCase):
             self.assertEqual(dump_json(value), json.dumps(value))
             self.assertEqual(compact_json(value), json.dumps(value, separators=(",", ":"), ensure_ascii=False))
         self.assertRaises(TypeError, dump_json, {1})
+        cycle = []
+        cycle.append(cycle)
+        self.assertRaises(ValueError, compact_json, cycle)
 
     def test_parsing_accepts_and_refuses_what_the_standard_library_does(self):
         for text in "[1]", " [1]", "[1]\n", b"[1]":
