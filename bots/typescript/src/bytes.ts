@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { BotError } from './errors.js'
 import type { Content, Recorded } from './protocol.js'
 import { toUnicode } from './unicode.js'
@@ -34,7 +34,7 @@ export function textOrBytes(bytes: Buffer): string | Buffer {
 }
 
 export function sha256(body: Body): string {
-  return createHash('sha256').update(body).digest('hex')
+  return hash('sha256', body)
 }
 
 /** Returns numbers from 0 up to but not including 1. The sequence depends only on the seed. */

@@ -2,6 +2,7 @@
 import type { Program } from './bot.js'
 import { openCheckpointSocket } from './checkpoint-socket.js'
 import type { Mail, TurnRequest } from './protocol.js'
+import { ResultWriter } from './result-writer.js'
 import { openRowSocket } from './row-socket.js'
 import { witnessTurn } from './witness.js'
 
@@ -9,14 +10,11 @@ interface ServedProgram extends Program {
   findContinuation(step: TurnRequest): TurnRequest['cache']
 }
 
-/** Resolves when the line has left the process. */
-type WriteLine = (value: object) => Promise<void>
-
 export async function serve(program: ServedProgram): Promise<never> {
   const [option, value] = process.argv.slice(2)
-  const writeLine = takeStandardOutput()
+  const writer = new ResultWriter()
   if (option === '--describe') {
-    await writeLine(program.describe())
+    await writer.write(program.describe())
   } else if (process.stdin.isTTY) {
     console.error(
       `${program.name} is a bot for Signet, so a node starts it. Deploy it with: signet bot deploy DIRECTORY`
@@ -26,17 +24,17 @@ export async function serve(program: ServedProgram): Promise<never> {
     openRowSocket()
     openCheckpointSocket()
     const isWitnessed = option === '--witness' && value !== '0'
-    await answerRequests(makeResponder(program, writeLine, isWitnessed))
+    await answerRequests(makeResponder(program, writer, isWitnessed))
   }
   process.exit(0) // A connection pool or a timer of the bot must not keep the process alive.
 }
 
-function makeResponder(program: ServedProgram, writeLine: WriteLine, isWitnessed: boolean) {
+function makeResponder(program: ServedProgram, writer: ResultWriter, isWitnessed: boolean) {
   const steps = new Map<number, AbortController>()
 
-  async function answerTurn(request: TurnRequest): Promise<void> {
+  async function runTurn(request: TurnRequest): Promise<object> {
     const result = await (isWitnessed ? witnessTurn(program, request) : program.turn(request))
-    await writeLine({ id: request.id, ...result })
+    return { id: request.id, ...result }
   }
 
   async function answerStep(request: TurnRequest): Promise<void> {
@@ -45,23 +43,25 @@ function makeResponder(program: ServedProgram, writeLine: WriteLine, isWitnessed
     const stopper = new AbortController()
     steps.set(id, stopper)
     const result = await program.turn(request, stopper.signal, (progress) => {
-      if (steps.has(id)) void writeLine({ id, progress })
+      if (steps.has(id)) void writer.write({ id, progress })
     })
     steps.delete(id)
     const [outcome] = result.mail ?? []
     const cache = then && outcome && !stopper.signal.aborted && program.findContinuation(request)
-    if (!cache) return writeLine({ id, ...result })
+    if (!cache) return writer.write({ id, ...result })
     const continued_ms = Number((process.hrtime.bigint() - started) / 1_000_000n)
-    await writeLine({ id, continued_ms, ...result })
+    await writer.write({ id, continued_ms, ...result })
     const { kind, type, text, base64 } = outcome
     Object.assign(then.mail as Mail, { kind, type, text, base64 })
     // The node may discard this turn, so it must ask with `begin` before it runs an effect.
-    await answerTurn(Object.assign(then, { now_ms: then.now_ms + continued_ms, config, cache, begun: false }))
+    Object.assign(then, { now_ms: then.now_ms + continued_ms, config, cache, begun: false })
+    await writer.defer(await runTurn(then)) // If the process ends first, the node repeats the turn, but not the step.
   }
 
   return async (request: TurnRequest): Promise<void> => {
     if (request.stop) steps.get(request.id)?.abort()
-    else await (request.step === undefined ? answerTurn(request) : answerStep(request))
+    else if (request.step === undefined) await writer.write(await runTurn(request))
+    else await answerStep(request)
   }
 }
 
@@ -85,11 +85,4 @@ async function* readLines(): AsyncGenerator<string> {
     yield* lines
   }
   if (rest) yield rest
-}
-
-/** Reserves standard output for the protocol. Whatever the bot prints goes to standard error, which is its log. */
-function takeStandardOutput(): WriteLine {
-  const write = process.stdout.write.bind(process.stdout)
-  process.stdout.write = process.stderr.write.bind(process.stderr)
-  return (value) => new Promise((resolve) => write(JSON.stringify(value) + '\n', () => resolve()))
 }

@@ -1,6 +1,6 @@
 // Cached handlers, and the turn that continues one after its step.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { Bot } from 'signet-bot'
@@ -94,4 +94,26 @@ test('a step is followed by its turn, whose result is that of a replay', async (
 
   const last = await ask(makeTurn(4, { ...DEADLINE, journal: [], cache: cache(3) }))
   assert.deepEqual(last, { id: 4, journal: 'end' })
+})
+
+test('the turns that follow concurrent steps are all written before the process ends', () => {
+  const run = (requests: object[]): (TurnResult & { id: number })[] => {
+    const config = { secret: 's', colour: 'red' }
+    const input = requests.map((request) => JSON.stringify({ config, ...request }) + '\n').join('')
+    const { stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', PROGRAM], { input })
+    return JSON.parse(`[${stdout.toString().trimEnd().replaceAll('\n', ',')}]`)
+  }
+  const first = makeTurn(1, GO)
+  const journal = run([first]).map((result) => toJournal(first, result))
+  const mail = { kind: 'answer', actor: 'signet:step/0' } as const
+  const steps = [10, 20, 30].map((id) => ({
+    id,
+    step: 0,
+    journal,
+    cache: cache(0, id),
+    then: makeTurn(id + 1, { mail })
+  }))
+  const ids = run(steps).map(({ id }) => id)
+  assert.deepEqual(ids.toSorted(), [10, 11, 20, 21, 30, 31])
+  for (const { id } of steps) assert.ok(ids.indexOf(id) < ids.indexOf(id + 1))
 })
