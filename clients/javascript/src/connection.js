@@ -4,6 +4,7 @@ import { equal, hex, join, random } from './crypto.js'
 import { SignetError, expiredInvitationError } from './errors.js'
 import { Pace } from './files/pace.js'
 import { answerChallenge, channels, makeHello, method, vouchedBy } from './login.js'
+import { publishHeader } from './publish-header.js'
 import * as schema from './schema.js'
 import { GatheredWrites, joinFields } from './socket-writes.js'
 import { readLine } from './values.js'
@@ -17,7 +18,10 @@ const busyMs = 200
 const goodbyeMsMax = 2000
 /** No node takes smaller packets: its message would be that everything is too large. */
 const packetBytesMin = 16384
-const topic = (name) => `signet/v1/${name}`
+const topicPrefix = 'signet/v1/'
+const topic = (name) => topicPrefix + name
+/** The default logger of MQTT.js is slow even when it is disabled. */
+const noLog = () => {}
 
 /** What CONNACK and DISCONNECT codes of MQTT 5 mean to a client; all others mean: come back later. */
 const codes = {
@@ -60,7 +64,7 @@ export class Connection {
   #unanswered = new Set()
   #questions = new Map()  // id → who takes the answer
   #lastQuestion = 0
-  #pubacks = new Map()  // packet id → PUBACK, until the callback of its PUBLISH runs
+  #pubacks = new Map()  // packet id → who takes the PUBACK
   ended = new Promise((resolve) => { this.#end = resolve })
 
   /**
@@ -75,12 +79,14 @@ export class Connection {
     this.#login = { ...login, nonce: random(32), channel }
     const userProperties = { 'known-nodes': known.join() || 'none', offers: '?', pulse: '1' }
     const client = connect(url, {
+      log: noLog,
       ...mqttOptions,
       protocolVersion: 5,
       clientId: login.clientId,
       clean: true,
       reconnectPeriod: 0,
       resubscribe: false,
+      reschedulePings: false,  // done below, at most once a second
       connectTimeout: silenceMsMax,
       keepalive: mqttOptions?.keepalive ?? keepAliveS,
       properties: { authenticationMethod: method, authenticationData: makeHello(this.#login), userProperties }
@@ -114,7 +120,7 @@ export class Connection {
       }
     }
     client.on('packetreceive', (packet) => {
-      if (packet.cmd === 'puback' && packet.messageId in client.outgoing) this.#pubacks.set(packet.messageId, packet)
+      if (packet.cmd === 'puback') this.#takePuback(packet)
       if (packet.cmd === 'connack' && packet.properties?.reasonString === 'not_invited') this.#over(new SignetError('not_invited', 'The cluster refused to admit this identity'))
       if (packet.cmd === 'connack' && packet.properties?.reasonString === 'invitation_expired') this.#over(expiredInvitationError())
     })
@@ -126,7 +132,7 @@ export class Connection {
     client.on('message', (name, payload, { qos }) => {
       try {
         if (qos > 0) this.#writes.noteDelivery(payload.length)
-        this.#take(name.slice(topic('').length), payload)
+        this.#take(name.slice(topicPrefix.length), payload)
       } catch (problem) {
         this.#over(problem)
       }
@@ -248,12 +254,28 @@ export class Connection {
 
   /** Publishes at QoS 1. Resolves with {code, reason} of the PUBACK. */
   publish (name, payload) {
-    return this.#answered((done) => this.#client.publish(topic(name), payload, { qos: 1 }, (problem, packet) => {
-      // After a success, MQTT.js passes the PUBLISH, which lacks the reason string of the PUBACK.
-      const puback = this.#pubacks.get(packet?.messageId)
-      this.#pubacks.delete(packet?.messageId)
-      done(problem, puback ?? packet)
-    }))
+    return this.#answered((done) => {
+      const id = this.#client.messageIdProvider.allocate()
+      this.#pubacks.set(id, done)
+      this.#sendPublish(name, payload, id)
+    })
+  }
+
+  #sendPublish (name, payload, id = undefined) {
+    const header = publishHeader(topic(name), payload.length, id)
+    if (header.length + payload.length > this.packetBytesMax) {
+      return this.#over(new SignetError('disconnected', `The connection was closed (a packet on the topic ${name} is too large for the node)`))
+    }
+    this.#writes.send(header, payload)
+    this.watch.spoke()
+  }
+
+  #takePuback (packet) {
+    const done = this.#pubacks.get(packet.messageId)
+    if (!done) return
+    this.#pubacks.delete(packet.messageId)
+    this.#client.messageIdProvider.deallocate(packet.messageId)
+    done(packet.reasonCode >= 0x80 ? { code: packet.reasonCode } : null, packet)
   }
 
   /**
@@ -275,7 +297,7 @@ export class Connection {
       let answer
       await this.#answered((done) => {
         this.#questions.set(id, (said) => done(null, void (answer = said)))
-        this.#client.publish(topic(name), /** @type {Buffer} */ (join(JSON.stringify({ id, ...fields }), '\n', ...data)), { qos: 0 })
+        this.#sendPublish(name, join(JSON.stringify({ id, ...fields }), '\n', ...data))
       }).finally(() => this.#questions.delete(id))
       const { error } = /** @type {any} */ (answer)
       if (error === undefined) return answer

@@ -27,7 +27,10 @@ export function equal (a, b) {
 }
 
 /** Bytes and texts one after the other. */
-export function join (...parts) {
+export const join = (...parts) => concatenate(parts)
+
+/** The same for a list of any length, in which it replaces the texts by their bytes. */
+export function concatenate (parts) {
   let size = 0
   for (let i = 0; i < parts.length; ++i) {
     if (typeof parts[i] === 'string') parts[i] = bytesOf(parts[i])
@@ -44,13 +47,13 @@ export function join (...parts) {
 
 /** A number in big-endian bytes. */
 export function number (value, bytes) {
-  const out = new Uint8Array(8)
-  for (let i = 7, rest = BigInt(value); rest !== 0n && i >= 0; --i, rest >>= 8n) out[i] = Number(rest & 0xFFn)
-  return out.slice(8 - bytes)
+  const out = new Uint8Array(bytes)
+  for (let i = bytes - 1, rest = BigInt(value); rest !== 0n && i >= 0; --i, rest >>= 8n) out[i] = Number(rest & 0xFFn)
+  return out
 }
 
 const prefixes = {}
-const labelled = (label, parts) => join(prefixes[label] ??= bytesOf(`signet/v1/${label}\0`), ...parts)
+const labelled = (label, parts) => concatenate([prefixes[label] ??= bytesOf(`signet/v1/${label}\0`), ...parts])
 
 export const hash = (label, ...parts) => sodium.crypto_generichash(32, labelled(label, parts), null)
 
