@@ -1,3 +1,5 @@
+import { newChanges } from './values.js'
+
 /** @typedef {import('./message.js').Outgoing} Outgoing */
 
 /** Limits on the number and total size of messages kept after their outcome. The oldest are dropped first. */
@@ -52,32 +54,38 @@ export class Answered {
   }
 
   /** @param {Outgoing[]} messages */
-  #drop(messages) {
-    for (const { id } of messages) this.#remove(id)
-    return Object.fromEntries(messages.map(({ id }) => [`answered/${id}`, null]))
+  #drop(messages, changes = newChanges()) {
+    for (const { id } of messages) {
+      this.#remove(id)
+      changes[`answered/${id}`] = null
+    }
+    return changes
   }
 
   /**
-   * Records the outcome of a message. Returns the changes to store.
-   * @param {any} message @param {{ error?: Error, index?: number }} fields
+   * Records the outcome of a message, and adds what to store to `changes`.
+   * @param {any} message @param {{ n: number, previous: string, link: string }} place
+   * @param {{ error?: Error, index?: number }} how @param {Record<string, any>} changes
    */
-  add(message, { error, index }) {
-    const { id, notBefore, isSecondTry, isOfEarlierRun, askAt, pauseMs, asks, ...rest } = message
-    // A second refusal is final.
-    /** @type {Record<string, object | null>} */
-    const changes = error && message.outcome ? this.#drop([message]) : {}
-    if (!error)
-      Object.assign(changes, this.#drop([...this.#refused].filter(({ to, n }) => to === message.to && n <= message.n)))
-    if (!error || !message.outcome) {
-      /** @type {any} */
-      const kept = { ...rest, outcome: error ? 'refused' : 'accepted', index: index ?? 0 }
+  add(message, place, { error, index }, changes) {
+    const { id, notBefore, isSecondTry, isOfEarlierRun, askAt, pauseMs, asks, earlier, ...kept } = message
+    if (!error && this.#refused.size > 0) {
+      const overtaken = [...this.#refused].filter(({ to, n }) => to === message.to && n <= place.n)
+      this.#drop(overtaken, changes)
+    }
+    if (error && message.outcome) {
+      this.#drop([message], changes) // A second refusal is final.
+    } else {
+      kept.n = place.n
+      kept.previous = place.previous
+      kept.link = place.link
+      kept.outcome = error ? 'refused' : 'accepted'
+      kept.index = index ?? 0
       this.#put({ ...kept, id, askAt: 0 })
       changes[`answered/${id}`] = kept
     }
-    while (this.#messages.size > countMax || this.#characters > charactersMax) {
-      Object.assign(changes, this.#drop([this.#messages.values().next().value]))
-    }
-    return changes
+    while (this.#messages.size > countMax || this.#characters > charactersMax)
+      this.#drop([this.#messages.values().next().value], changes)
   }
 
   /**

@@ -6,6 +6,7 @@
  * @param {string | undefined} text
  */
 export function expiryOfText(text = '') {
+  if (!text.includes('"expires":')) return undefined
   const found = text.match(/"expires":(\d+)/)
   return found && /"(body|bytes)":"/.test(text) ? Number(found[1]) : undefined
 }

@@ -263,43 +263,45 @@ export class Inbox {
     }
     const before = { begun: this.#begun ?? entry.position - 1, last: this.#last }
     this.#begun = entry.position
-    this.#last = markOf(entry)
+    const mark = this.#last = markOf(entry)
     if (entry.gone) {
       if (entry.position > this.#given) this.#tellGone({ position: this.#given = entry.position, index: entry.index, link: hex(entry.link) })
       this.#lanes.passGone()
-      return this.#finish(entry, {})
+      return this.#finish(mark)
     }
     if (entry.isReference) {
       this.#lanes.leaveOut(entry)
       this.#report(new SignetError('not_delivered', `Message ${hex(entry.link)} has ${entry.sizeBytes} bytes`,
         { position: entry.position, link: hex(entry.link) }))
-      return this.#finish(entry, {})
+      return this.#finish(mark)
     }
     if (this.#lanes.isKnown(entry)) {
       this.#tellKnown(entry)
-      return this.#finish(entry, this.#lanes.follow(entry))
+      this.#lanes.follow(entry)
+      return this.#finish(mark)
     }
     const reuse = this.#lanes.findReuse(entry)
     if (reuse) this.#report(reuse)
     const reading = this.#reading
     const position = Math.max(entry.position, this.#given + 1)
     try {
-      await this.#handle({ ...entry, position })
+      await this.#handle(position === entry.position ? entry : { ...entry, position })
     } catch (error) {
       // The next connection delivers it again.
       if (reading === this.#reading) [this.#begun, this.#last] = [before.begun, before.last]
       throw error
     }
     this.#given = position
-    const handled = this.#lanes.noteHandled(entry)
-    if (reading === this.#reading) this.#finish(entry, Object.assign(handled, this.#lanes.follow(entry)))
-    else this.#state.set({ ...handled, given: position })
+    this.#lanes.noteHandled(entry)
+    if (reading !== this.#reading) return this.#state.set({ given: position })
+    this.#lanes.follow(entry)
+    this.#finish(mark)
   }
 
-  /** Everything up to this entry has been dealt with. */
-  #finish (entry, changes) {
-    const { position } = entry
-    Object.assign(changes, { inbox: position, last: markOf(entry) })
+  /** Everything up to this mark has been dealt with. It is stored in one write with what the lanes have just changed. */
+  #finish (mark) {
+    const { position } = mark
+    const changes = { inbox: position, last: mark }
     if (this.#lanes.gone !== (this.#state.get('gone') ?? 0)) changes.gone = this.#lanes.gone
     if (this.#given > position) changes.given = this.#given
     if (this.#start !== (this.#state.get('start') ?? 0)) changes.start = this.#start

@@ -1,4 +1,4 @@
-import { equal, hex, unhex } from './crypto.js'
+import { hex } from './crypto.js'
 import { isToMany } from './envelope.js'
 import { SignetError } from './errors.js'
 import { Seen } from './seen.js'
@@ -9,7 +9,8 @@ import { Seen } from './seen.js'
  */
 
 /** A bot's messages to multiple recipients form a separate lane, of which each recipient sees only some numbers. */
-const laneOf = (/** @type {InboxEntry} */ entry) => `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`
+const laneOf = (/** @type {InboxEntry} */ entry) =>
+  (entry.lane ??= `${isToMany(entry) ? 'many' : 'from'}/${hex(entry.signingKey)}`)
 
 /**
  * The lanes of an inbox: for each signing key the last message that the inbox has shown. Numbers rise by one and each message names
@@ -72,7 +73,7 @@ export class Lanes {
     const last = this.#state.peek(laneOf(entry))
     const lastN = last?.n ?? last ?? 0
     const follows = last
-      ? entry.n === lastN + 1 && !isToMany(entry) && equal(entry.previous, unhex(last.link))
+      ? entry.n === lastN + 1 && !isToMany(entry) && hex(entry.previous) === last.link
       : entry.n === 1 || !this.#isWhole
     if (follows || (entry.n > lastN && (isToMany(entry) || this.#leftOut.has(hex(entry.previous))))) return undefined
     const missing = entry.n - 1 - lastN
@@ -108,17 +109,17 @@ export class Lanes {
     )
   }
 
-  /** The application has handled this message. Returns what to store. @param {InboxEntry} entry */
+  /** The application has handled this message. @param {InboxEntry} entry */
   noteHandled(entry) {
-    return this.#seen.add(laneOf(entry), entry)
+    this.#seen.add(laneOf(entry), entry)
   }
 
-  /** Advances the lane to this message. Returns the changes to store. @param {InboxEntry} entry */
+  /** Advances the lane to this message. @param {InboxEntry} entry */
   follow(entry) {
     const lane = laneOf(entry)
-    if (isToMany(entry)) return { [lane]: entry.n }
+    if (isToMany(entry)) return this.#state.share(lane, entry.n)
     const last = this.#state.peek(lane)
     if (last || this.#isWhole) this.gone -= Math.min(this.gone, Math.max(0, entry.n - 1 - (last?.n ?? 0)))
-    return { [lane]: { n: entry.n, link: hex(entry.link) } }
+    this.#state.share(lane, { n: entry.n, link: hex(entry.link) })
   }
 }

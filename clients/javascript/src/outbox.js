@@ -4,6 +4,7 @@ import { base64, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
+import { newChanges } from './values.js'
 
 /** The shortest pause before a message leaves again. */
 const secondTryMs = 500
@@ -19,6 +20,12 @@ export const hasOldKeys = ({ sealed, outcome }, now) => Boolean(sealed) && !outc
 
 /** What a message that was waiting in a restored store is refused with. */
 export const mayHaveBeenSent = ({ to, tag }) => new SignetError('fork', `The message to ${to} was in a backup, and may have been sent since`, { to, tag })
+
+/** Rows go through one assignment, because V8 never optimises one that always gets the same computed key. */
+function withRow (key, value, changes = newChanges()) {
+  changes[key] = value
+  return changes
+}
 
 /**
  * Messages on their way, and the lanes on which they leave. Decides; the caller stores, publishes and reads the clock.
@@ -42,7 +49,7 @@ export class Outbox {
   #lanes = new Map()     // recipient in hex → {n, link} of the last message taken
   #before               // recipient → where its lane was before it began again at a node's word, until there is proof
   #wentBack = new Set()  // recipients, since the last batch was made
-  #leftOut = {}          // what to store, with the next receipt, about erased messages that are not sent again
+  #leftOut = newChanges()  // what to store, with the next receipt, about erased messages that are not sent again
   #erasures = new Map()  // link of a message that is sent again → whether the cluster knows it as erased
   #lastId = 0
   #heldUntil = 0
@@ -108,8 +115,9 @@ export class Outbox {
 
   /** The links of the messages that are sent again, of which the cluster has not said yet whether they were erased. */
   uncheckedResends () {
-    const resent = [...this.#messages.values()].filter(({ outcome }) => outcome === 'accepted')
-    return resent.map(({ link }) => link).filter((link) => !this.#erasures.has(link))
+    const links = []
+    for (const { outcome, link } of this.#messages.values()) if (outcome === 'accepted' && !this.#erasures.has(link)) links.push(link)
+    return links
   }
 
   /** Their recipients or the person's other devices may have erased them. */
@@ -170,7 +178,7 @@ export class Outbox {
   add (message, isOfEarlierRun = false) {
     const id = String(++this.#lastId).padStart(15, '0')
     this.#messages.set(id, { ...message, id, notBefore: 0, isSecondTry: false, isOfEarlierRun })
-    return { id, changes: { [`out/${id}`]: message } }
+    return { id, changes: withRow(`out/${id}`, message) }
   }
 
   /** The next messages about which something is to be decided. */
@@ -184,13 +192,13 @@ export class Outbox {
   /** Returns what to store. */
   decide (message, how) {
     const { id, notBefore, isSecondTry, isOfEarlierRun, ...stored } = Object.assign(message, how, { isOpen: undefined })
-    return { [`out/${id}`]: stored }
+    return withRow(`out/${id}`, stored)
   }
 
   /** Gives up a message that has never left. Returns what to store. */
   drop ({ id }) {
     this.#messages.delete(id)
-    return { [`out/${id}`]: null }
+    return withRow(`out/${id}`, null)
   }
 
   /**
@@ -236,16 +244,16 @@ export class Outbox {
 
   #makeBody (message, clusterId, lane) {
     const { type, contentType, thread, replyTo, sealed, group, file = '', version, membership, repeats, forDevice, quiet, admit, charters, under } = message
-    const cargo = { file: unhex(file), ...version && { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) } }
+    const object = { type, contentType, body: unbase64(message.body), file: unhex(file) }
+    if (version) Object.assign(object, { permalink: unhex(version.permalink), version: version.number, link: unhex(version.link), previous: unhex(version.previous) })
     const place = { n: lane.n + 1, previous: lane.link, timeMs: message.time, expiresMs: message.expires, clusterId, author: this.#author, recipient: unhex(message.to) }
-    const bytes = unbase64(message.body)
-    if (!sealed) return makeBody({ object: { type, contentType, body: bytes, ...cargo }, thread: unhex(thread), replyTo: unhex(replyTo), ...place })
+    if (!sealed) return makeBody({ ...place, object, thread: unhex(thread), replyTo: unhex(replyTo) })
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
-    const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes })
-    const object = group
-      ? { type: 'Say', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under })) }
+    const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes: object.body })
+    const outside = group
+      ? { type: 'Say', contentType: '', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under })) }
       : { type: privateType, contentType: forDevice ? restrictedType : membership ?? (quiet && 'quiet'), body: box }
-    return makeBody({ object: { ...cargo, ...object }, ...place })
+    return makeBody({ ...place, object: { ...object, ...outside } })
   }
 
   /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
@@ -283,8 +291,9 @@ export class Outbox {
 
   /** When something that waits may leave, or undefined. */
   wakeAt (now) {
-    const times = [this.#heldUntil, ...[...this.#messages.values()].map((each) => each.notBefore)].filter((at) => at > now)
-    return times.length > 0 ? Math.min(...times) : undefined
+    let first = this.#heldUntil > now ? this.#heldUntil : Infinity
+    for (const { notBefore } of this.#messages.values()) if (notBefore > now) first = Math.min(first, notBefore)
+    return first < Infinity ? first : undefined
   }
 
   /**
@@ -301,15 +310,15 @@ export class Outbox {
     }
     this.#delayMs = secondTryMs
     const changes = this.#leftOut
-    this.#leftOut = {}
+    this.#leftOut = newChanges()
     const ended = []
     const untrue = []
     const behind = []
     const interrupted = new Set()  // lanes of which this batch held a message that was not taken
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
-      changes[`out/${message.id}`] = null
-      Object.assign(changes, this.#answered.add({ ...message, earlier: undefined, n, previous: hex(previous), link: hex(link) }, how))
+      withRow(`out/${message.id}`, null, changes)
+      this.#answered.add(message, { n, previous: hex(previous), link: how.link ?? hex(link) }, how, changes)
       if (message.outcome === 'refused' && !how.error) {
         untrue.push(new SignetError('untrue', `The message to ${message.to} was reported as refused, but the cluster has it as n = ${n}`,
           { to: message.to, tag: message.tag, link: hex(link) }))
@@ -323,8 +332,9 @@ export class Outbox {
       const { code, index, expected } = receipt.outcomes[i] ?? { code: receipt.problem }
       if (code === 'accepted' || code === 'duplicate') {
         this.#lanes.set(message.to, { n, link })
-        changes[`lane/${message.to}`] = { n, link: hex(link) }
-        return end(sent, { n, link: hex(link), index, status: code })
+        const outcome = { n, link: hex(link), index, status: code }
+        withRow(`lane/${message.to}`, { n, link: outcome.link }, changes)
+        return end(sent, outcome)
       }
       const isFirst = !interrupted.has(message.to)
       interrupted.add(message.to)

@@ -71,24 +71,25 @@ export class Seen {
     return n <= this.#summary(lane).highest
   }
 
-  /** Returns what to store. @param {string} lane @param {InboxEntry} entry */
+  /** @param {string} lane @param {InboxEntry} entry */
   add(lane, { n, link, timeMs }) {
     const summary = this.#summary(lane)
     const rowAt = (/** @type {number} */ count, back = 0) => `links/${lane}/${Math.floor(count / rowLinks) - back}`
     // A new row starts when numbers restart, because a row's mark must not cover messages that were never handled.
-    const newest = this.#state.get(rowAt(summary.count))
+    const newest = this.#state.peek(rowAt(summary.count))
     const beginsAgain = n <= newest?.n
     const count = beginsAgain ? Math.ceil(summary.count / rowLinks) * rowLinks : summary.count
     const { links, time } = (count === summary.count ? newest : this.#state.get(rowAt(count))) ?? { links: [], time: 0 }
-    /** @type {Record<string, object | null>} */
-    const changes = { [rowAt(count)]: { links: [...links, fingerprintOf(hex(link))], n, time: Math.max(time, timeMs) } }
-    let dropped = summary.dropped.map((/** @type {any} */ mark) => ({ time: timeMs, ...mark }))
-    const leaving = this.#state.get(rowAt(count, rowsKept + 1))
+    const row = { links: [...links, fingerprintOf(hex(link))], n, time: Math.max(time, timeMs) }
+    // Only a row that the next message extends is worth keeping parsed.
+    if (row.links.length < rowLinks) this.#state.share(rowAt(count), row)
+    else this.#state.set({ [rowAt(count)]: row })
+    let dropped = summary.dropped.map((/** @type {any} */ mark) => ('time' in mark ? mark : { time: timeMs, ...mark }))
+    const leaving = links.length === 0 && this.#state.get(rowAt(count, rowsKept + 1))
     if (leaving) {
       dropped = withMark(dropped, leaving)
-      changes[rowAt(count, rowsKept + 1)] = null
+      this.#state.set({ [rowAt(count, rowsKept + 1)]: null })
     }
-    changes[`seen/${lane}`] = { count: count + 1, highest: Math.max(summary.highest, n), dropped }
-    return changes
+    this.#state.share(`seen/${lane}`, { count: count + 1, highest: Math.max(summary.highest, n), dropped })
   }
 }

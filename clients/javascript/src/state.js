@@ -1,7 +1,7 @@
 import { SignetError } from './errors.js'
 import { expiryOfText } from './expiring-text.js'
 import { checkFormat } from './store-format.js'
-import { attempt } from './values.js'
+import { attempt, mayBeUnawaited, newChanges } from './values.js'
 
 const timerMsMax = 86400000
 /** The key up to and including its first slash, or '' if it has none. */
@@ -25,7 +25,8 @@ export class State {
   #shredTimer
   #toShred = new Set()
   #waiting = null
-  #writing = Promise.resolve()
+  /** Settles with the last write that was begun or is waiting. */
+  #written = Promise.resolve()
   #failure = null
   #fail
   #isClosed = false
@@ -74,11 +75,16 @@ export class State {
 
   #put (key, text) {
     const name = sectionOf(key)
-    if (!this.#sections.has(name)) this.#sections.set(name, new Map())
-    const section = this.#sections.get(name)
+    const section = this.#sections.get(name) ?? this.#addSection(name)
     this.#parsed.delete(key)
     this.#shredLater(expiryOfText(section.get(key)))
     text === null ? section.delete(key) : section.set(key, text)
+  }
+
+  #addSection (name) {
+    const section = new Map()
+    this.#sections.set(name, section)
+    return section
   }
 
   #shredLater (time) {
@@ -89,8 +95,13 @@ export class State {
   }
 
   /** changes: {key: value, or null to forget it}. All of them become durable, or none. */
-  async save (changes) {
-    await this.#change(changes)
+  save (changes) {
+    try {
+      this.#change(changes)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+    return this.#written
   }
 
   /** The same for who does not wait: the client stops when its store fails. All that is set before the next `await` is one write. */
@@ -98,23 +109,33 @@ export class State {
     attempt(() => this.#change(changes))
   }
 
+  /** Like `set`, for one row that `peek` reads. It shares the value, which must be plain JSON, so nobody may change it afterwards. */
+  share (key, value) {
+    if (this.#failure || this.#isClosed) return
+    this.#changeRow(key, JSON.stringify(value))
+    this.#parsed.set(key, value)
+  }
+
   #change (changes) {
     if (this.#failure) throw this.#failure
     if (this.#isClosed) throw new SignetError('closed', 'The store is closed')
     const keys = Object.keys(changes)
     const texts = keys.map((key) => changes[key] === null ? null : JSON.stringify(changes[key]))
-    const group = this.#waiting ??= this.#nextWrite()
-    keys.forEach((key, i) => {
-      this.#put(key, group.changes[key] = texts[i])
-      if (texts[i] === null && this.#toShred.delete(key)) group.shred = true
-    })
-    return group.done
+    keys.forEach((key, i) => this.#changeRow(key, texts[i]))
+  }
+
+  #changeRow (key, text) {
+    const group = this.#nextWrite()
+    group.changes[key] = text
+    this.#put(key, text)
+    if (text === null && this.#toShred.delete(key)) group.shred = true
   }
 
   #nextWrite () {
-    const group = { changes: {}, done: null, shred: false }
-    group.done = (this.#store.gather ? this.#writing.then(() => this.#store.gather()) : this.#writing).then(() => this.#write(group))
-    this.#writing = group.done.catch(() => {})  // `failed` reports it
+    if (this.#waiting) return this.#waiting
+    const group = this.#waiting = { changes: newChanges(), shred: false }
+    const ready = this.#store.gather ? this.#written.then(() => this.#store.gather()) : this.#written
+    this.#written = mayBeUnawaited(ready.then(() => this.#write(group)))  // `failed` reports it
     return group
   }
 
@@ -126,7 +147,7 @@ export class State {
   /** Also takes earlier values out of the store's file, where it can. */
   shred (changes) {
     this.set(changes)
-    if (this.#waiting) this.#waiting.shred = true
+    if (!this.#failure && !this.#isClosed) this.#nextWrite().shred = true
   }
 
   /** Makes the write that deletes one of these keys shred. */
@@ -141,10 +162,10 @@ export class State {
       clearTimeout(this.#shredTimer)
     }
     try {
-      if (this.#failure) throw this.#failure
-      if (group.shred || Object.keys(group.changes).length > 0) await this.#store.write(group.changes, { shred: group.shred })
+      // An application's store gets an ordinary object.
+      await this.#store.write(Object.setPrototypeOf(group.changes, Object.prototype), { shred: group.shred })
     } catch (cause) {
-      this.#failure ??= cause instanceof SignetError
+      this.#failure = cause instanceof SignetError
         ? cause
         : new SignetError('store_failed', `The store cannot be written (${cause.message})`, { cause })
       this.#fail(this.#failure)
@@ -158,18 +179,18 @@ export class State {
     if (this.#shredAt < Infinity) this.shred({})  // a closed client cannot do it at the expiry
     clearTimeout(this.#shredTimer)
     this.#isClosed = true
-    await this.#writing
+    await this.#written.catch(() => {})
     await this.#store.close()
   }
 }
 
 /** A store that forgets everything at the end: for tests, and for identities that live as long as the program. */
 export function memoryStore () {
-  const values = {}
+  const values = new Map()
   return {
-    load: async () => ({ ...values }),
+    load: async () => Object.fromEntries(values),
     write: async (changes) => {
-      for (const [key, text] of Object.entries(changes)) text === null ? delete values[key] : values[key] = text
+      for (const key of Object.keys(changes)) changes[key] === null ? values.delete(key) : values.set(key, changes[key])
     },
     close: async () => {}
   }

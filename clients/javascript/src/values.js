@@ -24,6 +24,11 @@ export const numberOf = (/** @type {Uint8Array} */ bigEndian) => bigEndian.reduc
 export const fingerprintOf = (/** @type {string} */ id) => id.slice(0, 32)
 /** A number as a store key that sorts like the number. */
 export const sortable = (/** @type {number} */ count) => String(count).padStart(15, '0')
+/**
+ * An empty set of changes to the store. Their keys rarely repeat, and V8 would create a hidden class for each key of an ordinary object.
+ * @type {() => Record<string, any>}
+ */
+export const newChanges = () => Object.create(null)
 export const isGroupId = (/** @type {unknown} */ value) =>
   typeof value === 'string' && /^[0-9a-f]{64}\/[0-9a-f]{32}$/.test(value)
 export const isHexId = (/** @type {unknown} */ value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value)

@@ -4,6 +4,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { setImmediate as afterInput } from 'node:timers/promises'
 import { fileStore } from '../src/file-store.js'
 import { State } from '../src/state.js'
 
@@ -79,6 +80,20 @@ test('the file does not grow for ever', async () => {
   })
   assert.ok(statSync(path).size < 20 * 1024 * 1024)
   await using(path, (state) => assert.equal(state.get('last'), 39))
+})
+
+test('a shared row is stored with the other changes, and an empty save waits for the write that is under way', async () => {
+  const writes = []
+  const { promise: synced, resolve: sync } = Promise.withResolvers()
+  const state = await State.open({ load: async () => ({}), write: (changes) => writes.push(changes) && synced, close: async () => {} })
+  state.share('a', { n: 1 })
+  state.set({ b: 2 })
+  await afterInput()
+  assert.deepEqual([writes, state.peek('a'), state.get('a')], [[{ a: '{"n":1}', b: '2' }], { n: 1 }, { n: 1 }])
+  assert.equal(await Promise.race([state.save({}), afterInput('waiting')]), 'waiting')
+  sync()
+  await state.save({ a: null })
+  assert.equal(state.peek('a'), undefined)
 })
 
 test('changes that come while the store writes go into one write, in order, and nothing follows a failed one', async () => {
