@@ -42,7 +42,15 @@ export class Encryption {
    */
   choose(message) {
     if (message.group) return this.#forGroup(message)
-    return message.privacy === 'off' ? {} : this.#forPerson(message)
+    if (message.privacy === 'off') return {}
+    const isForBot = message.privacy === 'preferred' && this.#parts.readers.isBot(message.to)
+    return isForBot ? this.#inPlaintext(message, 'bot') : this.#forPerson(message)
+  }
+
+  /** @param {{ to: string, tag: string }} message @param {string} reason @returns {Choice} */
+  #inPlaintext({ to, tag }, reason) {
+    this.#parts.events.tellClear({ to, tag, reason })
+    return { sealed: undefined }
   }
 
   /** @param {any} message @returns {Choice} */
@@ -62,15 +70,12 @@ export class Encryption {
 
   /** @param {any} message @returns {Choice} */
   #forPerson({ to, tag, privacy, version, sealed, forDevice, forVersions, isQuiet }) {
-    const { readers, self, objectKeys, events } = this.#parts
+    const { readers, self, objectKeys } = this.#parts
     const { versions, keys, unable, asksForPlaintext, isBot, readsNotes } = readers.of(to)
     if (versions === 0)
       throw new SignetError('not_for_here', `The message to ${to} was refused (not_for_here)`, { to, tag })
     const reason = isBot ? 'bot' : 'no_key'
-    if (privacy === 'preferred' && (isBot || asksForPlaintext)) {
-      events.tellClear({ to, tag, reason })
-      return { sealed: undefined }
-    }
+    if (privacy === 'preferred' && asksForPlaintext) return this.#inPlaintext({ to, tag }, reason)
     if (keys.length === 0) {
       const what = `${to} cannot read private messages (${reason}); nothing was sent`
       throw new SignetError('not_private', what, { to, tag, reason })

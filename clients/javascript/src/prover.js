@@ -29,6 +29,7 @@ export class Prover {
   #isHalted = false
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #timer
+  #timerAt = Infinity
 
   /**
    * `nodeKeys` are the keys that the application trusts. `report` receives errors such as a false claim. `flush` sends
@@ -59,14 +60,10 @@ export class Prover {
   /** Requests seals on this connection as they become due, one at a time. @param {Connection | null} connection */
   async ask(connection) {
     this.#connection = connection
-    clearTimeout(this.#timer)
     const message = this.#outbox.unproven(Date.now())
     if (this.#isAsking || this.#isHalted || !connection || connection.isOver || !message) return
     const inMs = message.askAt - Date.now()
-    if (inMs > 0) {
-      this.#timer = setTimeout(() => this.ask(connection), inMs)
-      return
-    }
+    if (inMs > 0) return this.#askWithin(inMs)
     this.#isAsking = true
     this.#outbox.askLater(message, Date.now())
     try {
@@ -79,6 +76,18 @@ export class Prover {
     }
     this.#isAsking = false
     this.ask(this.#connection)
+  }
+
+  /** Each batch postpones the request, so an earlier timer is left to run instead of being replaced. @param {number} ms */
+  #askWithin(ms) {
+    const time = performance.now() + ms
+    if (this.#timerAt <= time) return
+    clearTimeout(this.#timer)
+    this.#timerAt = time
+    this.#timer = setTimeout(() => {
+      this.#timerAt = Infinity
+      this.ask(this.#connection)
+    }, ms)
   }
 
   /** @param {Connection} connection @param {Outgoing} message @param {any} answer */

@@ -45,7 +45,7 @@ export class Queue {
     const recipient = group && rosters ? rosters.joined(group).bot : to
     /** @type {(body: unknown, more?: object) => Draft} */
     const draft = (body, more) => ({
-      ...draftOf(recipient, body, { ...how, ...more }),
+      ...draftOf(recipient, body, more ? { ...how, ...more } : how),
       group,
       queueId,
       quiet: group ? 'author' : undefined

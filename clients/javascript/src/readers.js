@@ -46,14 +46,7 @@ export class Readers {
   /** @param {string} who */
   of(who) {
     const { devices, paper, retired, versions } = this.#parts.directory.known(who)
-    const {
-      records = {},
-      isBot = false,
-      isAbsent = false,
-      shown = {},
-      at = 0,
-      version = 0
-    } = this.#parts.state.peek(`readers/${who}`) ?? {}
+    const { records = {}, isAbsent = false, shown = {} } = this.#rowOf(who)
     const all = devices.filter((device) => (device !== paper || records[device]) && !this.isExpired(records[device]))
     const able = all.filter((device) => records[device]?.reads & readsBoxes && !retired.includes(records[device].key))
     const withoutInvitations = all.filter((device) => this.expiryOf(records[device]) === undefined)
@@ -62,8 +55,7 @@ export class Readers {
       shown,
       versions,
       able,
-      /** A node has said so, and nothing that the identity has signed contradicts it. */
-      isBot: isBot && versions === 1 && !Object.values(records).some(Boolean),
+      isBot: this.isBot(who),
       /** The cluster no longer knows this identity, as after its erasure. */
       isAbsent,
       unable: all.filter((device) => !able.includes(device)),
@@ -73,10 +65,24 @@ export class Readers {
       asksForPlaintext:
         withoutInvitations.length > 0 && withoutInvitations.every((device) => records[device]?.reads === 0),
       readsNotes: able.some((device) => records[device].reads & readsNotes),
-      readsCharters: able.some((device) => device !== paper && records[device].reads & readsCharters),
-      // Entries expire because a node may have withheld a change.
-      isFresh: version === versions && Math.abs(Date.now() - at) < dayMs
+      readsCharters: able.some((device) => device !== paper && records[device].reads & readsCharters)
     }
+  }
+
+  #rowOf(/** @type {string} */ who) {
+    return this.#parts.state.peek(`readers/${who}`) ?? {}
+  }
+
+  /** A node has said so, and nothing that the identity has signed contradicts it. A bot has no encryption keys. @param {string} who */
+  isBot(who) {
+    const { isBot = false, records = {} } = this.#rowOf(who)
+    return isBot && this.#parts.directory.known(who).versions === 1 && !Object.values(records).some(Boolean)
+  }
+
+  /** Entries expire because a node may have withheld a change. @param {string} who */
+  isFresh(who) {
+    const { at = 0, version = 0 } = this.#rowOf(who)
+    return version === this.#parts.directory.known(who).versions && Math.abs(Date.now() - at) < dayMs
   }
 
   /**
@@ -144,7 +150,7 @@ export class Readers {
     return this.#inTurn(async () => {
       const tails = new Map()
       const unasked = new Set(people)
-      const stale = () => [...unasked].filter((who) => !this.of(who).isFresh).slice(0, askedMax)
+      const stale = () => [...unasked].filter((who) => !this.isFresh(who)).slice(0, askedMax)
       try {
         do {
           const asked = {

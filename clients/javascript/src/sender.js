@@ -118,8 +118,9 @@ export class Sender {
     )
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
     mayBeUnawaited(outcome)
+    // Queued before the store's write, which then includes the decision about the message if that needs no request.
+    Promise.resolve().then(() => this.flush())
     this.#parts.state.set(changes)
-    queueMicrotask(() => this.flush())
     return outcome
   }
 
@@ -204,7 +205,9 @@ export class Sender {
   async #next(connection) {
     for (;;) {
       const undecided = this.#outbox.undecided(Date.now())
-      if (undecided.length > 0) await this.#decide(connection, undecided)
+      if (undecided.some((each) => connection.isOver || this.#needsLookup(each)))
+        await this.#decide(connection, undecided)
+      else for (const message of undecided) this.#chooseKey(message, true)
       while (this.#outbox.uncheckedResends().length > 0) await this.#askForErasures(connection)
       const batch = this.#outbox.next(
         connection.cluster,
@@ -256,6 +259,12 @@ export class Sender {
     }
   }
 
+  /** Only a new plaintext message on a synced lane can be decided without the node. @param {Outgoing} message */
+  #needsLookup({ to, isOpen, sealed, group, privacy }) {
+    if (!isOpen || sealed || group || !this.#syncedLanes.has(to)) return true
+    return privacy !== 'off' && !this.#isKnownBot(to)
+  }
+
   /** Whether this message would be refused only because its recipient is in the middle of a key rotation. */
   #waitsForKey(/** @type {{ to: string, privacy?: string, group?: string }} */ { to, privacy, group }) {
     return !group && privacy !== 'off' && this.#parts.readers.expectsKey(to)
@@ -263,8 +272,8 @@ export class Sender {
 
   /** A bot has no encryption keys that could change. The claim that it is one is still checked now and then. */
   #isKnownBot(/** @type {string} */ who) {
-    const { isBot, isFresh, keys } = this.#parts.readers.of(who)
-    return isBot && isFresh && keys.length === 0 && performance.now() - this.#askedAt < keysMsMax
+    const { readers } = this.#parts
+    return readers.isBot(who) && readers.isFresh(who) && performance.now() - this.#askedAt < keysMsMax
   }
 
   /**
@@ -275,7 +284,7 @@ export class Sender {
     const { encryption, state } = this.#parts
     try {
       const how = needsKey ? encryption.choose(message) : {}
-      this.#outbox.check({ ...message, ...how })
+      if (how.sealed) this.#outbox.check({ ...message, ...how }) // Without a new key, the check in `send` holds.
       this.#waitForGroupKey(message, how)
       state.set(this.#outbox.decide(message, how))
       if (message.sealed) message.sealed.at = Date.now()
@@ -337,10 +346,15 @@ export class Sender {
     state.afterWrite(() => finishers.forEach((finish) => finish()))
   }
 
-  /** A lane must not go back past an accepted message without sending it again. Returns what to store. @param {any[]} ended */
-  #confirmHealed(ended) {
-    const keys = ended.filter(({ error }) => !error).map(({ message }) => `healed/${message.to}`)
-    return Object.fromEntries(keys.filter((key) => this.#parts.state.get(key) !== undefined).map((key) => [key, null]))
+  /**
+   * A lane must not go back past an accepted message without sending it again. Adds what to store to `changes`.
+   * @param {any[]} ended @param {Record<string, any>} changes
+   */
+  #confirmHealed(ended, changes) {
+    for (const { message, error } of ended) {
+      const key = `healed/${message.to}`
+      if (!error && this.#parts.state.get(key) !== undefined) changes[key] = null
+    }
   }
 
   /** @param {Outgoing} message @param {SignetError} error */
@@ -387,7 +401,8 @@ export class Sender {
         }
         await restore.noteResent(connection, batch, receipt)
         const finishers = ended.map(({ message, error, ...outcome }) => this.#prepareFinish(message, error, outcome))
-        await this.#parts.state.save({ ...changes, ...this.#confirmHealed(ended) })
+        this.#confirmHealed(ended, changes)
+        await this.#parts.state.save(changes)
         for (const error of untrue) this.#parts.report(error)
         for (const finish of finishers) finish()
         if (behind.length > 0) await this.#resume(connection, behind)

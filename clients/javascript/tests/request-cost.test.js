@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import WebSocket from 'ws'
 import { Connection } from '../src/connection.js'
 import { fileStore } from '../src/file-store.js'
+import { memoryStore } from '../src/state.js'
 import { Node, next, peopleAt } from './support.js'
 
 const requests = 10
@@ -78,6 +79,16 @@ test('a request is stored in one write together with the reply before it', async
   const written = writes.mock.calls.map((call) => call.arguments[0])
   const withPosition = written.filter((changes) => changes.inbox && Object.entries(changes).some(isRequest))
   assert.equal(withPosition.length, requests - 1)
+})
+
+test('a request to a known bot is stored once before it is sent, also in a store that writes at once', async (t) => {
+  stopClock(t)
+  const store = memoryStore()
+  const me = await acquainted(t, { store })
+  const writes = t.mock.method(store, 'write')
+  await ask(me)
+  const rows = writes.mock.calls.flatMap((call) => Object.entries(call.arguments[0]))
+  assert.equal(rows.filter(([key, text]) => key.startsWith('out/') && text !== null).length, 1)
 })
 
 test('at its start, the client sends independent requests without waiting for their answers', async (t) => {
