@@ -1,6 +1,6 @@
 // Cap'n Proto as docs/protocol.md 1.1 uses it: one segment, written in canonical form, read within limits.
 //
-// A layout says where the fields of a struct lie: {words, pointers, fields: {name: [kind, place]}, union}.
+// A layout says where the fields of a struct lie: {fields: {name: [kind, place]}, union}.
 //   place: byte offset for u16, u32, u64 and bool (its lowest bit); number of the pointer for all other kinds
 //   kind: also 'data', 'text', 'datas' (a list of Data), a layout (a struct) or [layout] (a list of structs)
 //   union: {at: byte offset of the tag, of: [names in the order of tags]}. `which` names the member that is set.
@@ -13,20 +13,47 @@ const malformed = (what) => new SignetError('malformed', what)
 const writerBytesMin = 2048
 const elementBits = [0, 1, 8, 16, 32, 64, 64]
 
-/** A layout. Makes the sizes from the fields, so that nobody has to count. */
+/** A layout. `numbers` are the fields of its data section, and `objects` those behind pointers, both in the order of their places. */
 export function layout (fields, union) {
-  const sizes = { u16: 2, u32: 4, u64: 8, bool: 1 }
-  let bytes = union ? union.at + 2 : 0
-  let pointers = 0
-  for (const [kind, place] of Object.values(fields)) {
-    if (typeof kind === 'string' && kind in sizes) bytes = Math.max(bytes, place + sizes[kind])
-    else pointers = Math.max(pointers, place + 1)
-  }
   const list = Object.entries(fields).map(([name, [kind, place]]) => ({ name, kind, place, isMember: union?.of.includes(name) ?? false }))
-  return { words: Math.ceil(bytes / 8), pointers, fields, union, list }
+  const isNumber = ({ kind }) => ['u16', 'u32', 'u64', 'bool'].includes(kind)
+  const ordered = list.toSorted((a, b) => a.place - b.place)
+  return { fields, union, list, numbers: ordered.filter(isNumber), objects: ordered.filter((field) => !isNumber(field)) }
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------
+
+const tagOf = (union, value) => union.of.indexOf(value.which) & 0xFFFF
+const fieldIn = ({ name, isMember }, value) => isMember && name !== value.which ? undefined : value[name]
+
+/** What a field of the data section holds, or 0 if it is not set. */
+function numberIn (field, value) {
+  const number = fieldIn(field, value)
+  if (number === undefined) return 0
+  if (field.kind === 'u64') return Number(number)
+  if (field.kind === 'u32') return number >>> 0
+  if (field.kind === 'u16') return number & 0xFFFF
+  return number ? 1 : 0
+}
+
+/** What a pointer leads to, or undefined if it is null. */
+function objectIn (field, value) {
+  const object = fieldIn(field, value)
+  return object === undefined || object.length === 0 ? undefined : object
+}
+
+/** The size of the data section without the zeros at its end. */
+function usedWords ({ union, numbers }, value) {
+  const last = numbers.findLast((field) => numberIn(field, value) !== 0)
+  const words = last ? (last.place >> 3) + 1 : 0
+  return union && tagOf(union, value) !== 0 ? Math.max(words, (union.at >> 3) + 1) : words
+}
+
+/** The number of pointers without the null ones at the end. */
+function usedPointers ({ objects }, value) {
+  const last = objects.findLast((field) => objectIn(field, value) !== undefined)
+  return last ? last.place + 1 : 0
+}
 
 class Writer {
   constructor () {
@@ -56,46 +83,38 @@ class Writer {
     this.pointer(at, ((target - at - 1) << 2 | 1) >>> 0, (count * 8 + size) >>> 0)
   }
 
-  /** The struct's data, as halves of words, and its pointers [kind, value], both without zeros at the end. */
-  parts (layout, value) {
-    const data = new Uint32Array(layout.words * 2)
-    const pointers = new Array(layout.pointers).fill(undefined)
-    const { union } = layout
-    if (union) data[union.at >> 2] = (union.of.indexOf(value.which) & 0xFFFF) << union.at % 4 * 8
-    for (const { name, kind, place, isMember } of layout.list) {
-      const field = value[name]
-      if (field === undefined || (isMember && name !== value.which)) continue
-      if (kind === 'u64') {
-        const wide = BigInt(field)
-        data[place >> 2] = Number(wide & 0xFFFFFFFFn)
-        data[(place >> 2) + 1] = Number(wide >> 32n & 0xFFFFFFFFn)
-      } else if (kind === 'u32') data[place >> 2] = field
-      else if (kind === 'u16') data[place >> 2] |= (field & 0xFFFF) << place % 4 * 8
-      else if (kind === 'bool') data[place >> 2] |= (field ? 1 : 0) << place % 4 * 8
-      else if (field.length !== 0) pointers[place] = [kind, field]
-    }
-    let words = layout.words
-    while (words > 0 && data[words * 2 - 2] === 0 && data[words * 2 - 1] === 0) --words
-    let count = layout.pointers
-    while (count > 0 && pointers[count - 1] === undefined) --count
-    return { data, pointers, words, count }
-  }
-
   struct (at, layout, value) {
-    const parts = this.parts(layout, value)
-    if (parts.words + parts.count === 0) return this.pointer(at, 0xFFFFFFFC, 0)
-    const target = this.room(parts.words + parts.count)
-    this.pointer(at, (target - at - 1) << 2 >>> 0, (parts.words | parts.count << 16) >>> 0)
-    this.fill(target, parts, parts.words)
-    this.follow(target + parts.words, parts)
+    const words = usedWords(layout, value)
+    const count = usedPointers(layout, value)
+    if (words + count === 0) return this.pointer(at, 0xFFFFFFFC, 0)
+    const target = this.room(words + count)
+    this.pointer(at, (target - at - 1) << 2 >>> 0, (words | count << 16) >>> 0)
+    this.fill(target, layout, value)
+    this.follow(target + words, layout, value)
   }
 
-  fill (target, { data }, words) {
-    for (let i = 0; i < words * 2; ++i) this.view.setUint32(target * 8 + i * 4, data[i], true)
+  /** Zeros are not written, because their words may have been trimmed. */
+  fill (target, { union, numbers }, value) {
+    const { view } = this
+    const start = target * 8
+    const tag = union ? tagOf(union, value) : 0
+    if (tag !== 0) view.setUint16(start + union.at, tag, true)
+    for (const field of numbers) {
+      const number = numberIn(field, value)
+      if (number === 0) continue
+      const at = start + field.place
+      if (field.kind === 'u64') view.setBigUint64(at, BigInt(value[field.name]), true)
+      else if (field.kind === 'u32') view.setUint32(at, number, true)
+      else if (field.kind === 'u16') view.setUint16(at, number, true)
+      else view.setUint8(at, number)
+    }
   }
 
-  follow (first, { pointers, count }) {
-    for (let i = 0; i < count; ++i) if (pointers[i]) this.value(first + i, ...pointers[i])
+  follow (first, { objects }, value) {
+    for (const field of objects) {
+      const object = objectIn(field, value)
+      if (object !== undefined) this.value(first + field.place, field.kind, object)
+    }
   }
 
   blob (at, bytes) {
@@ -114,15 +133,15 @@ class Writer {
       return value.forEach((bytes, i) => { if (bytes.length) this.blob(target + i, bytes) })
     }
     // A list of structs: all elements are as large as the largest one needs.
-    const elements = value.map((element) => this.parts(kind[0], element))
-    const words = Math.max(...elements.map((each) => each.words))
-    const count = Math.max(...elements.map((each) => each.count))
+    const [layout] = kind
+    const words = Math.max(...value.map((each) => usedWords(layout, each)))
+    const count = Math.max(...value.map((each) => usedPointers(layout, each)))
     const step = words + count
-    const target = this.room(1 + elements.length * step)
-    this.list(at, target, 7, elements.length * step)
-    this.pointer(target, elements.length << 2 >>> 0, (words | count << 16) >>> 0)
-    elements.forEach((each, i) => this.fill(target + 1 + i * step, each, words))
-    elements.forEach((each, i) => this.follow(target + 1 + i * step + words, each))
+    const target = this.room(1 + value.length * step)
+    this.list(at, target, 7, value.length * step)
+    this.pointer(target, value.length << 2 >>> 0, (words | count << 16) >>> 0)
+    value.forEach((each, i) => this.fill(target + 1 + i * step, layout, each))
+    value.forEach((each, i) => this.follow(target + 1 + i * step + words, layout, each))
   }
 }
 
@@ -156,6 +175,8 @@ export function encode (layout, value) {
 
 // ---- reading ------------------------------------------------------------------------------------------------------
 
+const nullPointer = { kind: 'null' }
+
 class Reader {
   constructor (bytes) {
     if (bytes.length === 0 || bytes.length % 8 !== 0) throw malformed('not a number of words')
@@ -169,7 +190,7 @@ class Reader {
   pointer (at) {
     const low = this.view.getInt32(at * 8, true)
     const high = this.view.getUint32(at * 8 + 4, true)
-    if (low === 0 && high === 0) return { kind: 'null' }
+    if (low === 0 && high === 0) return nullPointer
     const target = at + 1 + (low >> 2)
     if ((low & 3) === 0) return this.inside({ kind: 'struct', target, words: high & 0xFFFF, count: high >>> 16 })
     if ((low & 3) !== 1) throw malformed('a pointer that leaves the segment')
@@ -220,7 +241,7 @@ class Reader {
   }
 
   blob (at) {
-    const found = at === undefined ? { kind: 'null' } : this.pointer(at)
+    const found = at === undefined ? nullPointer : this.pointer(at)
     if (found.kind === 'null') return new Uint8Array(0)
     if (found.kind !== 'list' || found.size !== 2) throw malformed('not a list of bytes')
     return this.bytes.slice(found.target * 8, found.target * 8 + found.count)
@@ -241,7 +262,7 @@ class Reader {
     if (kind !== 'datas' && !Array.isArray(kind)) {
       return at === undefined ? this.content(kind, 0, 0, 0, depth) : this.struct(at, kind, depth)
     }
-    const found = at === undefined ? { kind: 'null' } : this.pointer(at)
+    const found = at === undefined ? nullPointer : this.pointer(at)
     if (found.kind === 'null') return []
     if (found.kind !== 'list' || found.size !== (kind === 'datas' ? 6 : 7)) throw malformed('not the list that the schema says')
     const elements = []

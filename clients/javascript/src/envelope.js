@@ -63,7 +63,7 @@ export function rebuildRoot (count, links, proof) {
   return used === proof.length ? root : refuse('malformed', 'A proof is too long')
 }
 
-export const merkleRoot = (links) => rebuildRoot(links.length, new Map(links.entries()), [])
+export const merkleRoot = (links) => links.length === 1 ? hash('leaf', links[0]) : rebuildRoot(links.length, new Map(links.entries()), [])
 
 // ---- section 3.4, 8, 9.1 ------------------------------------------------------------------------------------------
 
@@ -76,7 +76,8 @@ export function makeBatch (device, made) {
 
 export function readReceipt (bytes) {
   const receipt = decode(schema.receipt, bytes)
-  return { ...receipt, outcomes: receipt.outcomes.map((each) => ({ ...each, code: schema.outcomeCodes[each.code] ?? 'malformed' })) }
+  for (const outcome of receipt.outcomes) outcome.code = schema.outcomeCodes[outcome.code] ?? 'malformed'
+  return receipt
 }
 
 /** Does a receipt speak of this batch, {root, messages}, and of each of its messages? */
@@ -103,11 +104,12 @@ function isSigned ({ signingKey, signature, leafCount, messages }, root) {
 function readBundle (bundle) {
   const { index, signingKey, leafCount, messages, proof } = bundle
   const links = new Map()
-  const entries = messages.map(({ position, leaf, body }) => {
-    if (links.size > 0 && leaf <= [...links.keys()].at(-1)) refuse('malformed', 'Leaves are not in ascending order')
+  const entries = messages.map(({ position, leaf, body }, i) => {
+    if (i > 0 && leaf <= messages[i - 1].leaf) refuse('malformed', 'Leaves are not in ascending order')
     const link = hash('message', body)
     links.set(leaf, link)
-    return { position, index, signingKey, link, ...readBody(body) }
+    const { n, timeMs, expiresMs, clusterId, author, recipient, previous, object, thread, replyTo } = readBody(body)
+    return { position, index, signingKey, link, n, timeMs, expiresMs, clusterId, author, recipient, previous, object, thread, replyTo }
   })
   const root = rebuildRoot(leafCount, links, proof)
   if (!isSigned(bundle, root)) {
@@ -121,11 +123,13 @@ function readBundle (bundle) {
  * of the author's (identity.js), and the positions must follow those before.
  */
 export function readDelivery (bytes) {
-  const entries = decode(schema.delivery, bytes).items.flatMap((item) => {
-    if (item.which === 'bundle') return readBundle(item.bundle)
-    if (item.which === 'reference' && item.reference.toMany?.leafCount > 0) return readBundle(item.reference.toMany)
-    return item.which === 'reference' ? [{ ...item.reference, isReference: true }] : refuse('malformed', 'A delivery has an item of an unknown kind')
-  })
+  const entries = []
+  for (const item of decode(schema.delivery, bytes).items) {
+    if (item.which === 'bundle') entries.push(...readBundle(item.bundle))
+    else if (item.which !== 'reference') refuse('malformed', 'A delivery has an item of an unknown kind')
+    else if (item.reference.toMany?.leafCount > 0) entries.push(...readBundle(item.reference.toMany))
+    else entries.push({ ...item.reference, isReference: true })
+  }
   if (entries.length === 0 || entries.some((each, i) => each.position !== entries[0].position + i)) {
     refuse('malformed', 'Positions of a delivery do not follow each other')
   }

@@ -63,17 +63,26 @@ export class Receiver {
     this.#wake()
   }
 
-  /** Throws `unreadable`. @param {any} entry @param {Uint8Array} [box] @param {Uint8Array} [ofGroup] @returns {import('./message.js').Facts} */
-  open(entry, box = entry.object.type === privateType ? entry.object.body : undefined, ofGroup = undefined) {
+  /**
+   * Completes the facts of an entry. Throws `unreadable`, and then leaves them unchanged.
+   * @param {any} entry @param {Uint8Array} [box] @param {Uint8Array} [ofGroup] @param {import('./message.js').Facts} facts
+   */
+  open(
+    entry,
+    box = entry.object.type === privateType ? entry.object.body : undefined,
+    ofGroup = undefined,
+    facts = factsOf(entry)
+  ) {
     const { directory, keys, objectKeys } = this.#parts
-    const facts = factsOf(entry)
+    if (box) {
+      const object = ofGroup ? undefined : facts.version?.permalink
+      const contents = openBox(box, entry, { pairs: keys.pairs, ofGroup, ofObject: object && objectKeys.of(object) })
+      const secret = object && attempt(() => unseal(box, keys.pairs))
+      if (secret) objectKeys.keep(object, secret, { from: facts.from, index: facts.index })
+      Object.assign(facts, contents, { private: true })
+    }
     facts.fromRemovedDevice = !directory.known(facts.from).devices.includes(facts.device)
-    if (!box) return facts
-    const object = ofGroup ? undefined : facts.version?.permalink
-    const contents = openBox(box, entry, { pairs: keys.pairs, ofGroup, ofObject: object && objectKeys.of(object) })
-    const secret = object && attempt(() => unseal(box, keys.pairs))
-    if (secret) objectKeys.keep(object, secret, { from: facts.from, index: facts.index })
-    return Object.assign(facts, contents, { private: true })
+    return facts
   }
 
   /**
@@ -136,7 +145,7 @@ export class Receiver {
       return this.refuse(outside, 'sent_after_removal', 'A message was signed by a device after its removal')
     let facts
     try {
-      facts = this.open(entry)
+      facts = this.open(entry, undefined, undefined, outside)
     } catch (/** @type {any} */ error) {
       if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') {
         if (this.#parts.handover?.mayBeLatePart(outside)) keyRequests.ask(outside, entry.previous)
