@@ -1,6 +1,8 @@
 #include "messages/bytes.hpp"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <sodium.h>
 
 namespace signet {
@@ -40,19 +42,24 @@ std::optional<bytes> from_base64url(std::string_view text) {
   return out;
 }
 
-void append_u16(bytes& out, std::uint16_t value) {
-  out.push_back(static_cast<std::uint8_t>(value >> 8));
-  out.push_back(static_cast<std::uint8_t>(value));
+namespace {
+template <class Number>
+void append_big_endian(bytes& out, Number value) {
+  if constexpr (std::endian::native == std::endian::little)
+    value = std::byteswap(value);
+  append(out, std::bit_cast<std::array<std::uint8_t, sizeof value>>(value));
 }
-void append_u32(bytes& out, std::uint32_t value) {
-  append_u16(out, static_cast<std::uint16_t>(value >> 16));
-  append_u16(out, static_cast<std::uint16_t>(value));
+} // namespace
+
+void append_u16(bytes& out, std::uint16_t value) { append_big_endian(out, value); }
+void append_u32(bytes& out, std::uint32_t value) { append_big_endian(out, value); }
+void append_u64(bytes& out, std::uint64_t value) { append_big_endian(out, value); }
+void append(bytes& out, bytes_view raw) {
+  // When insert() has to grow the vector, libstdc++ moves the old contents byte by byte.
+  if (raw.size() > out.capacity() - out.size())
+    out.reserve(out.size() + std::max(out.size(), raw.size()));
+  out.insert(out.end(), raw.begin(), raw.end());
 }
-void append_u64(bytes& out, std::uint64_t value) {
-  append_u32(out, static_cast<std::uint32_t>(value >> 32));
-  append_u32(out, static_cast<std::uint32_t>(value));
-}
-void append(bytes& out, bytes_view raw) { out.insert(out.end(), raw.begin(), raw.end()); }
 
 std::uint16_t read_u16(const std::uint8_t* at) { return static_cast<std::uint16_t>(at[0] << 8 | at[1]); }
 std::uint32_t read_u32(const std::uint8_t* at) {

@@ -114,7 +114,7 @@ public:
   moved handshake() override {
     ERR_clear_error();
     errno = 0;
-    const auto outcome = SSL_accept(ssl_);
+    const auto outcome = SSL_do_handshake(ssl_);
     return outcome == 1 ? moved{event::done} : judge(outcome);
   }
   moved read(std::span<std::uint8_t> into) override {
@@ -149,6 +149,7 @@ public:
     return out;
   }
   std::string problem() const override { return problem_; }
+  unsigned long tls_error() const override { return tls_error_; }
 
 private:
   moved judge(int outcome) {
@@ -167,6 +168,7 @@ private:
         return {event::failed};
       default:
         broken_ = true;
+        tls_error_ = ERR_peek_last_error();
         problem_ = "TLS: " + openssl_reason();
         return {event::failed};
     }
@@ -175,6 +177,7 @@ private:
   SSL* ssl_;
   bool broken_ = false;
   std::string problem_;
+  unsigned long tls_error_ = 0;
 };
 
 std::unexpected<error> unusable(const std::string& what, const std::string& file, const std::string& advice) {
@@ -233,6 +236,12 @@ std::unique_ptr<stream> make_plain_stream(int socket) { return std::make_unique<
 
 std::unique_ptr<stream> make_tls_stream(int socket, const tls_context& context) {
   auto* ssl = SSL_new(context.native());
+  if (ssl)
+    SSL_set_accept_state(ssl);
+  return adopt_tls_stream(socket, ssl);
+}
+
+std::unique_ptr<stream> adopt_tls_stream(int socket, ssl_st* ssl) {
   auto* bio = ssl ? BIO_new(socket_method()) : nullptr;
   if (!bio) {
     SSL_free(ssl);
@@ -241,7 +250,6 @@ std::unique_ptr<stream> make_tls_stream(int socket, const tls_context& context) 
   BIO_set_data(bio, reinterpret_cast<void*>(static_cast<std::intptr_t>(socket)));
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl, bio, bio);
-  SSL_set_accept_state(ssl);
   return std::make_unique<tls_stream>(ssl);
 }
 

@@ -58,11 +58,15 @@ public:
   virtual bytes exporter(std::string_view) const { return {}; }
   /// What went wrong, for the operator. Holds no content.
   virtual std::string problem() const = 0;
+  /// OpenSSL's number for that problem; 0: it is not one of TLS.
+  virtual unsigned long tls_error() const { return 0; }
 };
 
 /// The socket must be non-blocking, and stays open as long as the stream is used.
 std::unique_ptr<stream> make_plain_stream(int socket);
 /// The server's side. Null when memory has run out.
 std::unique_ptr<stream> make_tls_stream(int socket, const tls_context& context);
+/// Takes over `connection`, which has been set to accept or to connect. Null when memory has run out.
+std::unique_ptr<stream> adopt_tls_stream(int socket, ssl_st* connection);
 
 } // namespace signet

@@ -46,6 +46,11 @@ void link_outbox::take(bytes& out) {
   woken_ = false;
 }
 
+bool link_outbox::is_empty() const {
+  const std::lock_guard lock{mutex_};
+  return queues_[0].frames.empty() && queues_[1].frames.empty();
+}
+
 void link_outbox::open() {
   const std::lock_guard lock{mutex_};
   open_ = true;

@@ -64,6 +64,7 @@ public:
   offered offer(shared_bytes frame, link_priority priority = link_priority::normal);
   /// Moves frames in front of the queues into `out` until it has some 128 KiB; background frames only if no other is left.
   void take(bytes& out);
+  bool is_empty() const;
   void open();
   /// What waits is dropped.
   void close();

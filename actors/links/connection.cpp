@@ -1,8 +1,8 @@
 #include "actors/links/connection.hpp"
 
 #include <boost/asio/connect.hpp>
-#include <boost/asio/ssl/error.hpp>
-#include <boost/asio/write.hpp>
+#include <boost/asio/post.hpp>
+#include <openssl/ssl.h>
 
 #include <array>
 
@@ -16,30 +16,21 @@ constexpr std::size_t read_bytes = 64 * 1'024;
 constexpr std::size_t control_bytes_max = 16 * 1'024;
 /// A larger buffer is given back once it is written.
 constexpr std::size_t output_bytes_kept = 1U << 20;
+/// A busy peer must not keep the thread from the others.
+constexpr int reads_in_a_row_max = 16;
 
-unsigned long openssl_number(const boost::system::error_code& problem) {
-  return static_cast<unsigned long>(static_cast<unsigned>(problem.value()));
-}
-
-std::string text_of(const boost::system::error_code& problem) {
-  if (problem == asio::error::eof || problem == asio::ssl::error::stream_truncated)
-    return "the peer closed the connection";
-  if (problem.category() == asio::error::get_ssl_category())
-    return tls_problem(openssl_number(problem));
-  return problem.message();
-}
+bool must_wait(stream::event what) { return what == stream::event::want_read || what == stream::event::want_write; }
 
 } // namespace
 
-link_connection::link_connection(asio::io_context& io, asio::ssl::context& tls, link_owner& owner, bool incoming,
+link_connection::link_connection(asio::io_context& io, const link_tls& tls, link_owner& owner, bool incoming,
                                  std::string whom, std::chrono::milliseconds silence_max)
-  : peer{std::move(whom)}, stream_{io, tls}, resolver_{io}, owner_{owner}, incoming_{incoming},
+  : peer{std::move(whom)}, socket_{io}, resolver_{io}, tls_{tls}, owner_{owner}, incoming_{incoming},
     since_{std::chrono::steady_clock::now()}, silence_{silence_max} {
   judge_ = [this](const public_key& key) {
     key_refused_ = owner_.judge_key(*this, key);
     return !key_refused_;
   };
-  bind_key_judge(stream_.native_handle(), judge_);
 }
 
 void link_connection::dial(const std::string& host, std::uint16_t port) {
@@ -48,15 +39,15 @@ void link_connection::dial(const std::string& host, std::uint16_t port) {
     if (self->over_)
       return;
     if (problem)
-      return self->failed(problem, "connect");
+      return self->end(std::nullopt, "connect: " + problem.message());
     self->remote_ = at.address();
-    self->shake_hands();
+    self->begin_tls();
   };
   boost::system::error_code no_number;
   const auto address = asio::ip::make_address(host, no_number);
   if (!no_number) {
     const std::array<tcp::endpoint, 1> only{tcp::endpoint{address, port}};
-    asio::async_connect(stream_.next_layer(), only, connected);
+    asio::async_connect(socket_, only, connected);
     return;
   }
   resolver_.async_resolve(host, std::to_string(port),
@@ -65,62 +56,93 @@ void link_connection::dial(const std::string& host, std::uint16_t port) {
                             if (self->over_)
                               return;
                             if (problem)
-                              return self->failed(problem, "look up");
-                            asio::async_connect(self->stream_.next_layer(), found, connected);
+                              return self->end(std::nullopt, "look up: " + problem.message());
+                            asio::async_connect(self->socket_, found, connected);
                           });
 }
 
 void link_connection::serve(tcp::socket socket, const asio::ip::address& from) {
   remote_ = from;
-  stream_.next_layer() = std::move(socket);
+  socket_ = std::move(socket);
+  begin_tls();
+}
+
+void link_connection::begin_tls() {
+  boost::system::error_code problem;
+  socket_.set_option(tcp::no_delay{true}, problem);
+  if (socket_.non_blocking(true, problem))
+    return end(std::nullopt, "TLS handshake: " + problem.message());
+  native_ = SSL_new(tls_.native());
+  if (native_ != nullptr) {
+    incoming_ ? SSL_set_accept_state(native_) : SSL_set_connect_state(native_);
+    bind_key_judge(native_, judge_);
+    SSL_set_options(native_, SSL_OP_IGNORE_UNEXPECTED_EOF);  // frames have lengths, so a truncation is noticed
+    SSL_set_mode(native_, SSL_MODE_ENABLE_PARTIAL_WRITE);
+    SSL_set_read_ahead(native_, 1);
+    SSL_set_default_read_buffer_len(native_, read_bytes);
+  }
+  stream_ = adopt_tls_stream(socket_.native_handle(), native_);
+  if (!stream_)
+    return end(std::nullopt, "TLS handshake: out of memory");
   shake_hands();
 }
 
 void link_connection::shake_hands() {
-  boost::system::error_code ignored;
-  stream_.next_layer().set_option(tcp::no_delay{true}, ignored);
-  stream_.async_handshake(incoming_ ? asio::ssl::stream_base::server : asio::ssl::stream_base::client,
-                          [self = shared_from_this()](const boost::system::error_code& problem) {
-                            if (self->over_)
-                              return;
-                            if (problem)
-                              return self->failed(problem, "TLS handshake");
-                            self->secured_ = true;
-                            self->input_.resize(read_bytes);
-                            self->owner_.secured(*self);
-                            self->read_more();
-                          });
+  const auto step = stream_->handshake().what;  // no other thread uses the stream before stand()
+  if (must_wait(step))
+    return wait(step, &link_connection::reading_, &link_connection::shake_hands);
+  if (step != stream::event::done)
+    return failed(step, "TLS handshake");
+  secured_ = true;
+  input_.resize(read_bytes);
+  owner_.secured(*this);
+  read_more();
 }
 
-void link_connection::failed(const boost::system::error_code& problem, std::string_view doing) {
-  auto text = std::string{doing} + ": " + text_of(problem);
+void link_connection::wait(stream::event wanted, bool link_connection::*is_waiting, void (link_connection::*then)()) {
+  this->*is_waiting = true;
+  socket_.async_wait(wanted == stream::event::want_read ? tcp::socket::wait_read : tcp::socket::wait_write,
+                     [self = shared_from_this(), is_waiting, then](const boost::system::error_code&) {
+                       (*self).*is_waiting = false;
+                       if (!self->over_)
+                         ((*self).*then)();  // it meets any error of the socket again
+                     });
+}
+
+void link_connection::failed(stream::event how, std::string_view doing) {
+  std::unique_lock lock{guard_};
+  const auto number = stream_->tls_error();
+  const auto reason = how == stream::event::closed ? "the peer closed the connection"
+                      : number != 0                ? tls_problem(number)
+                                                   : stream_->problem();
+  lock.unlock();
+  const auto text = std::string{doing} + ": " + reason;
   if (key_refused_)
     return end(key_refused_, text);
-  const bool tls = problem.category() == asio::error::get_ssl_category();
-  const bool refused = tls && !is_tls_alert(openssl_number(problem));
-  if (tls && !refused)
-    text = "the other side refused this node's key or TLS: " + text_of(problem);
-  end(refused ? std::optional{link_refusal::tls} : std::nullopt, text);
+  if (number != 0 && is_tls_alert(number))
+    return end(std::nullopt, "the other side refused this node's key or TLS: " + reason);
+  end(number != 0 ? std::optional{link_refusal::tls} : std::nullopt, text);
 }
 
 void link_connection::read_more() {
-  if (over_ || closing_ || reading_ || paused_ || !secured_)
-    return;
-  reading_ = true;
-  stream_.async_read_some(asio::buffer(input_), [self = shared_from_this()](const boost::system::error_code& problem,
-                                                                             std::size_t count) {
-    self->reading_ = false;
-    if (self->over_ || self->closing_)
-      return;
-    if (problem)
-      return self->failed(problem, "read");
-    self->took(count);
-    self->read_more();
-  });
+  for (int reads = 0; !over_ && !closing_ && !reading_ && !paused_ && secured_; ++reads) {
+    if (reads == reads_in_a_row_max)
+      return asio::post(socket_.get_executor(), [self = shared_from_this()] { self->read_more(); });
+    std::unique_lock lock{guard_};
+    const auto step = stream_->read(input_);
+    const bool has_more = SSL_has_pending(native_) == 1;
+    lock.unlock();
+    if (must_wait(step.what))
+      return wait(step.what, &link_connection::reading_, &link_connection::read_more);
+    if (step.what != stream::event::done)
+      return failed(step.what, "read");
+    took(step.count);
+    if (!has_more && !over_ && !reading_)
+      return wait(stream::event::want_read, &link_connection::reading_, &link_connection::read_more);
+  }
 }
 
 void link_connection::took(std::size_t count) {
-  bytes_in_ += count;
   silence_.heard();
   const auto outcome = splitter_.feed(bytes_view{input_}.first(count), [this](link_frame_kind kind, bytes content) {
     return owner_.arrived(*this, kind, std::move(content)) && !over_ && !closing_;
@@ -133,7 +155,11 @@ void link_connection::took(std::size_t count) {
     refuse(link_refusal::malformed);
 }
 
-void link_connection::stand() {
+void link_connection::stand(std::shared_ptr<link_outbox> outbox) {
+  {
+    const std::lock_guard lock{guard_};
+    outbox_ = std::move(outbox);
+  }
   standing_ = true;
   since_ = std::chrono::steady_clock::now();
   if (incoming_)
@@ -143,16 +169,14 @@ void link_connection::stand() {
 }
 
 void link_connection::say(link_frame_kind kind, bytes_view content) {
-  if (over_ || closing_ || control_.size() > control_bytes_max)
-    return;
-  append_link_frame(control_, kind, content);
+  if (const std::lock_guard lock{guard_}; !over_ && !closing_ && control_.size() <= control_bytes_max)
+    append_link_frame(control_, kind, content);
   write_more();
 }
 
 void link_connection::say(link_frame_kind kind, std::uint64_t number) {
-  if (over_ || closing_ || control_.size() > control_bytes_max)
-    return;
-  append_link_number(control_, kind, number);
+  if (const std::lock_guard lock{guard_}; !over_ && !closing_ && control_.size() <= control_bytes_max)
+    append_link_number(control_, kind, number);
   write_more();
 }
 
@@ -162,36 +186,60 @@ void link_connection::resume() {
   read_more();
 }
 
+/// Under the lock. Writes what is left of the output, and then one round of the frames that are waiting.
+stream::event link_connection::write_all() {
+  if (last_write_ == stream::event::closed || last_write_ == stream::event::failed)
+    return last_write_;
+  if (written_ == output_.size()) {
+    written_ = 0;
+    output_.clear();
+    if (output_.capacity() > output_bytes_kept)
+      bytes{}.swap(output_);
+    append(output_, control_);
+    control_.clear();
+    if (outbox_)
+      outbox_->take(output_);
+  }
+  for (last_write_ = stream::event::done; last_write_ == stream::event::done && written_ < output_.size();) {
+    const auto step = stream_->write(bytes_view{output_}.subspan(written_));
+    written_ += step.count;
+    last_write_ = step.what;
+  }
+  return last_write_;
+}
+
+bool link_connection::write_directly() {
+  const std::unique_lock lock{guard_, std::try_to_lock};
+  return lock && outbox_ && last_write_ == stream::event::done && write_all() == stream::event::done && outbox_->is_empty();
+}
+
 void link_connection::write_more() {
   if (over_ || writing_ || !secured_)
     return;
-  output_.clear();
-  if (output_.capacity() > output_bytes_kept)
-    bytes{}.swap(output_);
-  output_.swap(control_);
-  if (standing_ && !closing_)
-    owner_.refill(*this, output_);
-  if (output_.empty()) {
-    if (closing_)
-      drop_socket();
-    return;
-  }
-  writing_ = true;
-  const auto written = [self = shared_from_this()](const boost::system::error_code& problem, std::size_t count) {
-    self->writing_ = false;
-    if (self->over_)
-      return;
-    self->bytes_out_ += count;
-    if (problem)
-      return self->closing_ ? self->drop_socket() : self->failed(problem, "write");
-    self->write_more();
-  };
-  asio::async_write(stream_, asio::buffer(output_), written);
+  std::unique_lock lock{guard_};
+  const auto outcome = write_all();
+  const bool has_more = !control_.empty() || (outbox_ && !outbox_->is_empty());
+  lock.unlock();
+  if (must_wait(outcome))
+    return wait(outcome, &link_connection::writing_, &link_connection::write_more);
+  if (outcome == stream::event::done && has_more)  // other connections get their turn first
+    return wait(stream::event::want_write, &link_connection::writing_, &link_connection::write_more);
+  if (closing_)
+    return drop_socket();
+  // The callers of say() and stand() do not expect the connection to end within the call.
+  if (outcome != stream::event::done)
+    asio::post(socket_.get_executor(), [self = shared_from_this(), outcome] { self->failed(outcome, "write"); });
+}
+
+void link_connection::stop_sending_data() {
+  const std::lock_guard lock{guard_};
+  outbox_.reset();
 }
 
 void link_connection::refuse(link_refusal reason) {
   if (over_ || closing_)
     return;
+  stop_sending_data();
   const std::array<std::uint8_t, 1> number{static_cast<std::uint8_t>(reason)};
   if (incoming_)
     say(link_frame_kind::refused, number);
@@ -211,9 +259,10 @@ void link_connection::end(std::optional<link_refusal> reason, const std::string&
 void link_connection::drop_socket() {
   if (std::exchange(over_, true))
     return;
+  stop_sending_data();  // no other thread uses the descriptor from here on
   resolver_.cancel();
   boost::system::error_code ignored;
-  stream_.next_layer().close(ignored);
+  socket_.close(ignored);
 }
 
 } // namespace signet

@@ -53,8 +53,7 @@ link_splitter::outcome link_splitter::feed(bytes_view arrived, const sink& each)
       wanted_ = length - 1;
     }
     const auto part = std::min(wanted_ - content_.size(), arrived.size());
-    if (content_.empty() && part == wanted_)
-      content_.reserve(wanted_);
+    content_.reserve(wanted_);
     append(content_, arrived.first(part));
     arrived = arrived.subspan(part);
     if (content_.size() < wanted_)

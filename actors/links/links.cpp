@@ -11,7 +11,6 @@
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <openssl/ssl.h>
 #include <spdlog/spdlog.h>
 
 #include <fcntl.h>
@@ -35,6 +34,8 @@ constexpr milliseconds dial_stale_after{300};
 /// How long to leave the listen queue alone when the system has no socket.
 constexpr milliseconds accept_pause{100};
 constexpr milliseconds report_every{10'000};
+/// The sender writes a frame up to this size itself. That takes less time than waking the links' thread.
+constexpr std::size_t direct_bytes_max = 8 * 1'024;
 
 milliseconds since(steady::time_point then, steady::time_point now) {
   return std::chrono::duration_cast<milliseconds>(now - then);
@@ -64,10 +65,12 @@ struct links::inside final : link_owner {
   /// Everything about one peer; on the links' thread but for what says otherwise.
   struct desk {
     desk(inside& home, link_peer from)
-      : config{std::move(from)}, outbox{home.settings.send_queue_bytes_max, home.settings.background_bytes_max},
+      : config{std::move(from)},
+        outbox{std::make_shared<link_outbox>(home.settings.send_queue_bytes_max, home.settings.background_bytes_max)},
         redial{home.settings.redial}, timer{home.io} {}
     const link_peer config;
-    link_outbox outbox;                     // any thread
+    const std::shared_ptr<link_outbox> outbox;  // any thread
+    std::atomic<std::weak_ptr<link_connection>> writer;  // any thread: `out`, once it stands
     std::shared_ptr<link_account> account;  // any thread
     link_connection_ptr out, in;            // in: standing; out: from the dial on
     peer::hello said;
@@ -98,7 +101,6 @@ struct links::inside final : link_owner {
   std::optional<link_refusal> judge_key(link_connection& on, const public_key& key) override;
   void secured(link_connection& on) override;
   bool arrived(link_connection& on, link_frame_kind kind, bytes content) override;
-  void refill(link_connection& on, bytes& out) override;
   void ended(link_connection& on, std::optional<link_refusal> reason, const std::string& problem) override;
 
   status open();
@@ -127,7 +129,6 @@ struct links::inside final : link_owner {
   std::shared_ptr<const link_tls> identity;
 
   asio::io_context io{1};
-  std::optional<asio::ssl::context> tls;
   door entrance;
   tcp::acceptor acceptor;
   asio::steady_timer accept_timer, tick_timer;
@@ -202,7 +203,7 @@ void links::inside::accept() {
     if (!gone && entrance.enter(from) != door::answer::welcome)
       report(link_refusal::too_many, {}, from.to_string());
     else if (!gone) {
-      auto made = keep(std::make_shared<link_connection>(io, *tls, *this, true, std::string{}, settings.silence_max()));
+      auto made = keep(std::make_shared<link_connection>(io, *identity, *this, true, std::string{}, settings.silence_max()));
       strangers.insert(made.get());
       made->serve(std::move(socket), from);
     }
@@ -276,7 +277,7 @@ void links::inside::dial(const desk_ptr& to) {
     to->last_error = render(at.error());
     return;
   }
-  to->out = keep(std::make_shared<link_connection>(io, *tls, *this, false, to->config.name, settings.silence_max()));
+  to->out = keep(std::make_shared<link_connection>(io, *identity, *this, false, to->config.name, settings.silence_max()));
   show(*to);
   to->out->dial(at->host, at->port);
 }
@@ -379,7 +380,8 @@ void links::inside::install(const desk_ptr& at, link_connection& on, const peer:
   on.process = said.process;
   at->said = said;
   if (!on.incoming()) {
-    on.stand();
+    on.stand(at->outbox);
+    at->writer = on.weak_from_this();
     return come_up(at);
   }
   if (strangers.erase(&on) > 0)
@@ -412,7 +414,7 @@ void links::inside::come_up(const desk_ptr& at) {
     at->last_error.clear();
   }
   spdlog::info("link_up peer={} endpoint={}", at->config.name, at->config.endpoint);
-  at->outbox.open();
+  at->outbox->open();
   if (handlers.up)
     handlers.up(at->config.name, at->said);
   for (auto& frame : std::exchange(at->held, {}))
@@ -420,7 +422,7 @@ void links::inside::come_up(const desk_ptr& at) {
 }
 
 void links::inside::go_down(const desk_ptr& at, const std::string& why) {
-  at->outbox.close();
+  at->outbox->close();
   at->held.clear();
   if (!std::exchange(at->up, false))
     return;
@@ -452,13 +454,6 @@ void links::inside::deliver(const desk_ptr& at, shared_bytes frame) {
   auto credit = std::make_shared<const link_credit>(at->account, cost);
   if (handlers.frame)
     handlers.frame(at->config.name, std::move(frame), std::move(credit));
-}
-
-void links::inside::refill(link_connection& on, bytes& out) {
-  if (on.incoming())
-    return;
-  if (const auto at = find(on.peer); at && at->out.get() == &on && at->up)
-    at->outbox.take(out);
 }
 
 void links::inside::ended(link_connection& on, std::optional<link_refusal> reason, const std::string& problem) {
@@ -573,7 +568,7 @@ void links::inside::shut() {
     at->timer.cancel();
     at->in.reset();
     at->out.reset();
-    at->outbox.close();
+    at->outbox->close();
     at->account->close();
   }
 }
@@ -589,8 +584,6 @@ status links::open(links_settings settings, const signing_key& link_key) {
     return std::unexpected(identity.error());
   auto made = std::make_shared<inside>(std::move(settings));
   made->identity = *identity;
-  SSL_CTX_up_ref(made->identity->native());
-  made->tls.emplace(made->identity->native());  // takes that reference
   if (auto opened = made->open(); !opened)
     return opened;
   inside_ = std::move(made);
@@ -634,8 +627,10 @@ link_sent links::send(const std::string& name, shared_bytes frame, link_priority
   const auto at = in ? in->find(name) : nullptr;
   if (!at)
     return link_sent::no_link;
-  const auto offered = at->outbox.offer(std::move(frame), priority);
-  if (offered.wake)
+  const bool is_small = frame->size() <= direct_bytes_max;
+  const auto offered = at->outbox->offer(std::move(frame), priority);
+  const auto writer = offered.wake && is_small ? at->writer.load().lock() : nullptr;
+  if (offered.wake && !(writer && writer->write_directly()))
     asio::post(in->io, [at] {
       if (at->out)
         at->out->wake();
@@ -659,7 +654,7 @@ std::vector<link_picture> links::picture() const {
     link_picture one;
     one.name = at->config.name;
     one.endpoint = at->config.endpoint;
-    const auto sent = at->outbox.look();
+    const auto sent = at->outbox->look();
     one.bytes_out = sent.bytes;
     one.frames_out = sent.frames;
     one.queued_bytes = sent.queued_bytes;

@@ -34,7 +34,7 @@ using link_key_judge = std::function<bool(const public_key&)>;
 /// Before the handshake. `judge` must live as long as the connection.
 void bind_key_judge(ssl_st* connection, const link_key_judge& judge);
 
-/// What went wrong last on this thread, in OpenSSL's words, from the number that Asio keeps of it.
+/// OpenSSL's words for one of its error numbers.
 std::string tls_problem(unsigned long number);
 /// True: the other side ended the handshake by an alert (it refused us, not we it).
 bool is_tls_alert(unsigned long number);
