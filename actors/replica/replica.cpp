@@ -208,10 +208,15 @@ void replica_state::send_frames(std::vector<storage::outgoing_frame> frames) {
       ++frames_unsent_;
 }
 
-void replica_state::deliver(std::vector<storage::proposal_answer> answers, log_index applied) {
-  // Wake the readers first: the authors' answers are many.
+void replica_state::announce(log_index applied) {
   if (std::exchange(announced_, applied) != applied && fanout_)
     self_->send(fanout_, log_advanced{applied});
+}
+
+void replica_state::deliver(std::vector<storage::proposal_answer> answers, log_index applied) {
+  // Wake the readers first: the authors' answers are many. What nobody here waits for can be skipped until the next tick.
+  if (services_.replicator->may_be_awaited_after(announced_))
+    announce(applied);
   const auto now = std::chrono::steady_clock::now();
   if (!answers.empty())
     turn_entries_.observe(static_cast<double>(answers.size()));
@@ -319,6 +324,7 @@ void replica_state::tick() {
     tick_pending_ = false;
   if (services_.replicator->next_timeout() <= now)
     turn();
+  announce(services_.replicator->applied());
   answer_operators();
   answer_readers();
   if (!has_secret_ && value(now) > value(secret_asked_) + secret_asked_again_ms)

@@ -69,6 +69,7 @@ private:
   void tell_watchers();
   void tell_role();
   void send_frames(std::vector<storage::outgoing_frame> frames);
+  void announce(log_index applied);
   void deliver(std::vector<storage::proposal_answer> answers, log_index applied);
 
   replica_actor::pointer self_;

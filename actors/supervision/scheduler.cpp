@@ -27,7 +27,8 @@ bool claims_next_job() {
   return true;
 }
 
-/// Every job that is pushed has a worker: a sleeping one is woken, the caller has claimed it, or all are busy.
+/// Every job that is pushed has a worker: a sleeping one is woken, the caller has claimed it, or all are busy. A worker
+/// that is still waking up takes a second job too, because most jobs are shorter than another wake-up.
 /// A null job ends the worker that takes it.
 class job_queue {
 public:
@@ -39,8 +40,9 @@ public:
   void push(caf::resumable* job, bool is_claimed) {
     std::unique_lock lock{mutex_};
     jobs_.push_back(job);
-    if (is_claimed || sleepers_.empty())
+    if (is_claimed || sleepers_.empty() || (job != nullptr && jobs_.size() <= 2 * waking_))
       return;
+    ++waking_;
     auto* newest = sleepers_.back(); // its caches are the warmest, and the other workers stay asleep
     sleepers_.pop_back();
     newest->is_woken = true;
@@ -54,6 +56,7 @@ public:
       worker.is_woken = false;
       sleepers_.push_back(&worker);
       worker.wake.wait(lock, [&] { return worker.is_woken; });
+      --waking_;
     }
     auto* job = jobs_.front();
     jobs_.pop_front();
@@ -69,6 +72,7 @@ private:
   std::mutex mutex_;
   std::deque<caf::resumable*> jobs_;
   std::vector<sleeper*> sleepers_;
+  std::size_t waking_ = 0; // workers that were woken and have not looked at the queue yet
 };
 
 class worker final : public caf::execution_unit {

@@ -383,6 +383,9 @@ const compaction& replicator::compacting() const { return state_->store->compact
 
 environment& replicator::store() { return state_->store->store(); }
 log_index replicator::applied() const { return state_->store->applied(); }
+bool replicator::may_be_awaited_after(log_index index) const {
+  return joining() || state_->leads() || state_->options.has_clients() || !state_->store->has_only_plain_entries_after(index);
+}
 std::uint32_t replicator::level() const { return state_->store->level(); }
 void replicator::close() { state_->store->close(); }
 proven_batches& replicator::proven() { return state_->store->proven(); }

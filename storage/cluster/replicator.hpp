@@ -174,6 +174,8 @@ public:
 
   environment& store();
   log_index applied() const;
+  /// False: nobody on this node waits for the effects of the entries after `index`.
+  bool may_be_awaited_after(log_index index) const;
   std::uint32_t level() const; ///< of the applied state
   void close();  ///< see replica_store
   /// For any thread: the batches that need no check, and the index up to which entries usually need none.

@@ -114,6 +114,8 @@ bool replica_store::has_only_plain_entries_left() const {
   return s.waiting.empty() && (s.applied.index == s.head.index || s.unapplied.is_plain_from(next(s.applied.index)));
 }
 
+bool replica_store::has_only_plain_entries_after(log_index index) const { return state_->unapplied.was_plain_after(index); }
+
 turn_result replica_store::turn(steady_ms now, wall_ms wall, early_handler early) {
   auto& s = *state_;
   s.free_space.reset();

@@ -228,6 +228,8 @@ public:
   void receive(raft::incoming message, bool is_commit_notice = false);
   /// Whether only clients that read their inboxes could be waiting for the entries that are not applied yet.
   bool has_only_plain_entries_left() const;
+  /// The same for all entries after `index`.
+  bool has_only_plain_entries_after(log_index index) const;
 
   /// One turn. `now` for elections, `wall` for entry times. Call it when something is queued and at next_timeout().
   turn_result turn(steady_ms now, wall_ms wall, early_handler early = nullptr);

@@ -17,8 +17,8 @@ bool is_plain_traffic(const raft::entry& entry) {
 } // namespace
 
 void unapplied_entries::append(log_index index, item added) {
-  if (items_.empty())
-    first_ = index;
+  if (items_.empty() && std::exchange(first_, index) != index)
+    newest_other_ = std::max(newest_other_, log_index{value(index) - 1}); // those before it have not passed here
   if (index != end())
     throw storage_failure(ec::internal, "entry " + to_string(index) + " does not continue the log in memory");
   if (!is_plain_traffic(added.entry))

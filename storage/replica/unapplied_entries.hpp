@@ -26,6 +26,8 @@ public:
   /// Whether it holds every entry from `first` on, and all are messages, cursors or tree heads. Only clients wait for
   /// the effects of those.
   bool is_plain_from(log_index first) const { return !items_.empty() && first >= first_ && first > newest_other_; }
+  /// The same for the entries after `index`, also if they have been applied since.
+  bool was_plain_after(log_index index) const { return value(first_) != 0 && index >= newest_other_; }
 
 private:
   log_index end() const { return log_index{value(first_) + items_.size()}; }

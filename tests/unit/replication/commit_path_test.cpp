@@ -172,6 +172,22 @@ BOOST_FIXTURE_TEST_CASE(a_follower_hears_of_a_commit_at_once_only_if_it_has_clie
   BOOST_TEST(inbox_at(follower) == 2U);
 }
 
+BOOST_FIXTURE_TEST_CASE(only_messages_at_a_follower_without_clients_can_wait_for_their_wake_up, authoring) {
+  const auto name = w.another(leader);
+  const auto& follower = *w.nodes.at(name).running;
+  const auto before = follower.applied();
+  send_in_turn(leader, 2);
+  BOOST_REQUIRE(follower.applied() > before);
+  BOOST_TEST(!follower.may_be_awaited_after(before));
+  BOOST_TEST(w.nodes.at(leader).running->may_be_awaited_after(before));
+  with_clients = {name};
+  BOOST_TEST(follower.may_be_awaited_after(before));
+  with_clients.clear();
+  (void)ask(leader, signet::testing::person::make(random).entry());
+  send_in_turn(leader, 1);
+  BOOST_TEST(follower.may_be_awaited_after(before));
+}
+
 BOOST_FIXTURE_TEST_CASE(no_reader_sees_a_message_that_lacks_a_quorum, authoring) {
   w.lose = [](const std::string&, const outgoing_frame&) { return true; };
   propose(leader, next_batch());
