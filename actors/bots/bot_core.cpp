@@ -43,7 +43,7 @@ std::vector<bot_order> bot_core::step(bot_event event, moment now) {
     hosts_.step();
     queue_.step();
     steps_.step();
-    if (!steps_.has_queued() || scene_.reads.bot().row.epoch <= epoch_)
+    if (!steps_.has_queued() || scene_.reads.epoch() <= epoch_)
       steps_.start_queued();
     else if (!in_flight_)
       displace("another runner has claimed the bot");

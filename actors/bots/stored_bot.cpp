@@ -40,6 +40,8 @@ bot_standing standing_of(const storage::read_txn& txn, const permalink& who) {
 
 bot_standing stored_bot::bot() { return standing_of(store_.read(), who_); }
 
+std::uint64_t stored_bot::epoch() { return storage::find_bot(store_.read(), who_).value_or(storage::bot_row{}).epoch; }
+
 std::uint32_t stored_bot::level() {
   if (level_ < level_newest)
     level_ = storage::find_level(store_.read());

@@ -17,6 +17,7 @@ public:
   stored_bot(const storage::environment& store, permalink who, public_key signs) : store_{store}, who_{who}, signs_{signs} {}
 
   bot_standing bot() override;
+  std::uint64_t epoch() override;
   std::uint32_t level() override;
   storage::conversation_row conversation(const permalink& user) override;
   std::vector<inbox_position> queue(const permalink& user, inbox_position after, std::size_t max) override;

@@ -115,12 +115,15 @@ json parse_object(std::string_view text, std::size_t bytes_max) {
 json_fields::json_fields(const json& object, std::string where) : object_{object}, where_{std::move(where)} {
   if (!object.is_object())
     throw std::invalid_argument{where_ + " is no object"};
+  asked_.reserve(object.size());
 }
 
 const json* json_fields::find(const char* name) {
-  asked_.push_back(name);
-  const auto found = object_.find(name);
-  return found == object_.end() ? nullptr : &*found;
+  const std::string_view wanted{name};
+  for (const auto& [key, value] : object_.get_ref<const json::object_t&>())
+    if (key == wanted)
+      return asked_.emplace_back(&value);
+  return nullptr;
 }
 
 const json& json_fields::get(const char* name) {
@@ -182,9 +185,9 @@ bytes json_fields::body(const char* as_text) {
 }
 
 void json_fields::end() const {
-  for (const auto& field : object_.items())
-    if (std::find(asked_.begin(), asked_.end(), field.key()) == asked_.end())
-      refuse(std::string_view{field.key()}.substr(0, 64), "is not known here");
+  for (const auto& [key, value] : object_.get_ref<const json::object_t&>())
+    if (std::ranges::find(asked_, &value) == asked_.end())
+      refuse(std::string_view{key}.substr(0, 64), "is not known here");
 }
 
 void json_fields::refuse(std::string_view name, std::string_view why) const {

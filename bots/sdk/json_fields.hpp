@@ -67,7 +67,7 @@ public:
 private:
   const json& object_;
   std::string where_;
-  std::vector<std::string_view> asked_;
+  std::vector<const json*> asked_;  ///< those that exist
 };
 
 } // namespace signet::bots

@@ -62,6 +62,8 @@ class bot_reads {
 public:
   virtual ~bot_reads() = default;
   virtual bot_standing bot() = 0;
+  /// The same as bot().row.epoch, without parsing the manifest.
+  virtual std::uint64_t epoch() = 0;
   /// The feature level, which decides the form of what is written.
   virtual std::uint32_t level() = 0;
   virtual storage::conversation_row conversation(const permalink& user) = 0;
