@@ -1,12 +1,12 @@
 #include "clients/cpp/socket_transport.hpp"
 
+#include "clients/cpp/host_lookup.hpp"
 #include "messages/util/bounded_input.hpp"
 #include "messages/util/descriptor.hpp"
 
 #include <filesystem>
 #include <map>
 #include <mutex>
-#include <netdb.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -80,14 +80,11 @@ int connect_socket(const descriptor& socket, const addrinfo& to, deadline until)
 }
 
 result<descriptor> connect_to_host(const node_url& url, deadline until, const connection_advice& advice) {
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_STREAM;
-  addrinfo* first = nullptr;
-  if (const int code = ::getaddrinfo(url.host.c_str(), std::to_string(url.port).c_str(), &wanted, &first); code != 0)
-    return fail(ec::io, "cannot find host " + url.host + ": " + ::gai_strerror(code));
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner{first, ::freeaddrinfo};
+  const auto addresses = look_up_host(url.host, url.port, until);
+  if (!addresses)
+    return std::unexpected(addresses.error());
   int problem = 0;
-  for (const auto* each = first; each != nullptr; each = each->ai_next) {
+  for (const auto* each = addresses->get(); each != nullptr; each = each->ai_next) {
     descriptor socket{::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
     problem = connect_socket(socket, *each, until);
     if (const int on = 1; problem == 0) {

@@ -2,6 +2,7 @@
 
 #include "clients/cpp/transport.hpp"
 
+#include "clients/cpp/host_lookup.hpp"
 #include "tests/support/bridge_world.hpp"
 #include "tests/support/scratch_directory.hpp"
 
@@ -42,6 +43,24 @@ node_url url_of(const char* scheme, std::uint16_t port, const char* host = "127.
 } // namespace
 
 BOOST_AUTO_TEST_SUITE(client_transport_to_a_bridge)
+
+BOOST_AUTO_TEST_CASE(a_host_name_is_awaited_through_the_runtime_and_an_address_is_not) {
+  struct counting_runtime final : runtime {
+    int waits = 0;
+    counting_runtime() { install(this); }
+    ~counting_runtime() override { install(nullptr); }
+    bool wait(int socket, short events, deadline until) override {
+      ++waits;
+      return runtime::wait(socket, events, until);
+    }
+  } counted;
+  BOOST_TEST(look_up_host("127.0.0.1", 1883, soon()).has_value());
+  BOOST_TEST(counted.waits == 0);
+  for (int lookups = 1; lookups <= 2; ++lookups) {
+    BOOST_TEST(look_up_host("localhost", 1883, soon()).has_value());
+    BOOST_TEST(counted.waits == lookups);
+  }
+}
 
 BOOST_AUTO_TEST_CASE(every_scheme_carries_bytes_both_ways_in_pieces_of_any_size) {
   scratch_directory directory;
