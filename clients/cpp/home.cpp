@@ -2,7 +2,9 @@
 
 #include "clients/cpp/home.hpp"
 
+#include "clients/cpp/lane_codec.hpp"
 #include "clients/cpp/runtime.hpp"
+#include "clients/cpp/verified_chains.hpp"
 #include "messages/util/json_input.hpp"
 #include "messages/envelope/saved_text.hpp"
 
@@ -18,7 +20,7 @@ namespace signet::client_core {
 namespace fs = std::filesystem;
 namespace {
 
-constexpr std::size_t lane_file_bytes_max = 256 << 20, json_file_bytes_max = 32 << 20;
+constexpr std::size_t json_file_bytes_max = 32 << 20;
 
 bool good_name(const std::string& name) {
   return !name.empty() && name.size() <= 64 && name.front() != '.' && name.front() != '-' &&
@@ -39,12 +41,21 @@ std::string key_file(key_purpose purpose, std::uint32_t version) {
 }
 
 /// A release that changes the files of a home incompatibly writes HOME/format. A home without it has format 1.
-status check_home_format(const fs::path& directory) {
+/// Format 2 has binary lanes, and begins when the first one is saved.
+result<int> read_home_format(const fs::path& directory) {
   const auto raw = read_file(directory / "format", 64);
-  if (raw ? as_text(*raw) == "1\n" || as_text(*raw) == "1" : raw.error().code == ec::not_found)
-    return {};
-  return fail(ec::wrong_format, "the identity home " + directory.string() + " is not in format 1, according to its file \"format\"; " +
+  if (!raw && raw.error().code == ec::not_found)
+    return 1;
+  if (const auto text = raw ? as_text(*raw) : ""; text == "1\n" || text == "1" || text == "2\n" || text == "2")
+    return text.front() - '0';
+  return fail(ec::wrong_format, "the identity home " + directory.string() + " is not in format 2 or earlier, according to its file \"format\"; " +
                                   "use the later release that has written it, or another home");
+}
+
+status check_home_format(const fs::path& directory) { return read_home_format(directory).transform([](int) {}); }
+
+status raise_home_format(const fs::path& directory) {
+  return read_home_format(directory).and_then([&](int format) { return format == 2 ? status{} : write_file(directory / "format", as_bytes("2\n"), true); });
 }
 
 /// The three keys that a version brings. Made where they are not there yet: a crash between them leaves some behind, and
@@ -205,10 +216,9 @@ result<own_identity> home::load(const std::string& name) const {
     return fail(ec::not_found, "no identity \"" + name + "\" in " + directory_.string() +
                                  (known.empty() ? "" : " (known identities: " + list + ")") + "; create it with: signet id new " + name);
   }
-  auto first = identity_version::open(versions->front());
-  if (!first)
-    return std::unexpected(first.error());
-  auto chain = verify_chain(*versions, first->permalink());
+  auto chain = identity_version::open_stored(versions->front()).and_then([&](const identity_version& first) {
+    return verify_chain_once(*versions, first.permalink());
+  });
   if (!chain)
     return fail(chain.error(), "the identity in " + directory.string() + " is damaged: " + chain.error().context);
   return own_identity{name, directory, std::move(*chain)};
@@ -246,9 +256,7 @@ std::size_t home::count_waiting(const own_identity& whose, const public_key& dev
   std::error_code problem;
   for (const auto& file : fs::directory_iterator(whose.directory / "lanes", problem))
     if (file.path().filename().string().starts_with(device.hex().substr(0, 16)))
-      if (auto raw = read_file(file.path(), lane_file_bytes_max))
-        if (auto parsed = parse_json(as_text(*raw)); parsed.is_object())
-          out += parsed.value("waiting", nlohmann::json::array()).size();
+      out += read_lane_file(file.path()).value_or(lane_file{}).waiting.size();
   return out;
 }
 
@@ -328,7 +336,7 @@ status home::set_aliases(const std::map<std::string, permalink>& added) const {
 }
 
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {
-  auto checked = check_home_format(directory_).and_then([&] { return verify_chain(chain, who); });
+  auto checked = check_home_format(directory_).and_then([&] { return verify_chain_once(chain, who); });
   if (!checked)
     return std::unexpected(checked.error());
   const auto directory = directory_ / "contacts" / who.hex();
@@ -356,7 +364,7 @@ result<std::vector<identity_version>> home::load_chain(const permalink& who) con
     return std::unexpected(versions.error());
   if (versions->empty())
     return fail(ec::not_found, "identity " + who.hex() + " is not known here; fetch it with: signet id show " + who.hex());
-  return verify_chain(*versions, who);
+  return verify_chain_once(*versions, who);
 }
 
 bool home::has_version(const permalink& who, std::size_t number) const {
@@ -442,24 +450,6 @@ std::size_t lane_file::take_back(lane_number n) {
 }
 
 namespace {
-nlohmann::json pending_json(const std::vector<lane_file::pending>& messages) {
-  auto out = nlohmann::json::array();
-  for (const auto& each : messages)
-    out.push_back({{"n", value(each.n)}, {"link", each.link.hex()}, {"body", to_base64url(each.body)}, {"index", value(each.index)}});
-  return out;
-}
-/// False: it is damaged.
-bool read_messages(const nlohmann::json& from, std::vector<lane_file::pending>& into) {
-  for (const auto& each : from) {
-    auto body = from_base64url(each.value("body", ""));
-    auto own = link::parse(each.value("link", ""));
-    if (!body || !own)
-      return false;
-    into.push_back({lane_number{each.value("n", std::uint64_t{0})}, *own, std::move(*body), log_index{each.value("index", std::uint64_t{0})}});
-  }
-  return true;
-}
-
 fs::path lane_path(const own_identity& whose, const public_key& device, const cluster_id& cluster, const permalink& recipient) {
   return whose.directory / "lanes" / (device.hex().substr(0, 16) + "-" + cluster.hex() + "-" + recipient.hex());
 }
@@ -467,37 +457,15 @@ fs::path lane_path(const own_identity& whose, const public_key& device, const cl
 
 result<lane_file> home::load_lane(const own_identity& whose, const public_key& device, const cluster_id& cluster,
                                   const permalink& recipient) const {
-  const auto file = lane_path(whose, device, cluster, recipient);
-  auto raw = read_file(file, lane_file_bytes_max);
-  if (!raw && raw.error().code == ec::not_found)
-    return lane_file{};
-  if (!raw)
-    return std::unexpected(raw.error());
-  auto parsed = parse_json(as_text(*raw));
-  const auto damaged = fail(ec::corrupt, "cannot parse the outbox file " + file.string());
-  if (!parsed.is_object())
-    return damaged;
-  lane_file out;
-  out.tail.n = lane_number{parsed.value("n", std::uint64_t{0})};
-  auto tail_link = link::parse(parsed.value("link", ""));
-  if (!tail_link)
-    return damaged;
-  out.tail.link = *tail_link;
-  if (!read_messages(parsed.value("waiting", nlohmann::json::array()), out.waiting) ||
-      !read_messages(parsed.value("taken", nlohmann::json::array()), out.taken) ||
-      !read_messages(parsed.value("refused", nlohmann::json::array()), out.refused))
-    return damaged;
-  return out;
+  return read_lane_file(lane_path(whose, device, cluster, recipient));
 }
 
 status home::save_lane(const own_identity& whose, const public_key& device, const cluster_id& cluster,
                        const permalink& recipient, const lane_file& lane) const {
   const auto file = lane_path(whose, device, cluster, recipient);
-  if (auto made = make_directory(file.parent_path()); !made)
-    return made;
-  const nlohmann::json out{{"n", value(lane.tail.n)}, {"link", lane.tail.link.hex()}, {"waiting", pending_json(lane.waiting)}, {"taken", pending_json(lane.taken)},
-                           {"refused", pending_json(lane.refused)}};
-  return write_file(file, as_bytes(out.dump()), true);
+  return raise_home_format(directory_).and_then([&] { return make_directory(file.parent_path()); }).and_then([&] {
+    return write_file(file, encode_lane_file(lane), true);
+  });
 }
 
 result<std::vector<permalink>> home::lane_recipients(const own_identity& whose, const public_key& device, const cluster_id& cluster) const {

@@ -3,7 +3,7 @@
 //
 //   HOME/identities/NAME/v1, v2…        published versions (serialised IdentityVersion)
 //   HOME/identities/NAME/*.seed         keys: update-K, sign-K, encrypt-K for the version K that brought them; 0600
-//   HOME/identities/NAME/lanes/C-R      lane of this device in cluster C to recipient R: JSON (lane_file)
+//   HOME/identities/NAME/lanes/C-R      lane of this device in cluster C to recipient R (lane_codec.hpp)
 //   HOME/contacts/PERMALINK/v1…         identities of others, checked when they were fetched
 //   HOME/aliases.json                   names given to permalinks of others
 //   HOME/clusters.json                  URL → cluster id and node key, pinned at first use
@@ -12,6 +12,7 @@
 
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/identity.hpp"
+#include "messages/envelope/reader.hpp"
 #include "messages/util/bounded_input.hpp"
 
 #include <filesystem>
@@ -48,6 +49,10 @@ struct lane_file {
   std::vector<pending> taken;
   /// The newest messages that a node refused, whose numbers are free again. If one turns out to be in use, they were accepted.
   std::vector<pending> refused;
+  /// To whom the newest private messages were encrypted. Those that were signed together share a key, which must never encrypt two contents
+  /// for one place in the lane. A message that gets another number therefore gets a new key for these readers.
+  /// Stored data: empty in the lanes of 0.4.0 and earlier, where each message has a key of its own.
+  std::vector<encryption_key> readers{};
   static constexpr std::size_t taken_max = 256, taken_bytes_max = 1 << 20;
   /// The first `count` of `waiting` were taken.
   void take(std::size_t count);

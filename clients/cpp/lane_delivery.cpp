@@ -264,7 +264,7 @@ status lane_delivery::forget_refused() {
 }
 
 status lane_delivery::continue_after(const lane_tail& end) {
-  const auto before = std::exchange(lane_, {end, {}, {}, {}});
+  const auto before = std::exchange(lane_, {end, {}, {}, {}, lane_.readers});
   return sign_or_undo(before.waiting);
 }
 

@@ -41,6 +41,11 @@ result<built_message> make_for(std::span<const encryption_key> readers, const me
   });
 }
 
+void remember_readers(lane_file& lane, const own_lane& of, std::span<const encryption_key> readers) {
+  if (!of.owner && !readers.empty())
+    lane.readers.assign(readers.begin(), readers.end());
+}
+
 } // namespace
 
 result<correspondence> find_correspondence(const home& where, const std::string& author, const std::string& to) {
@@ -72,9 +77,10 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
   draft.author = of.between.who.who();
   draft.recipient = of.between.recipient;
   draft.time = cluster_time && !SIGNET_BUG("TTL_FROM_LOCAL_CLOCK") ? *cluster_time : local_time();
+  std::optional<box_key> key_of_call;
+  auto& key = of.owner ? of.owner->shared_key : key_of_call;
+  remember_readers(lane, of, readers);
   for (const auto& each : messages) {
-    std::optional<box_key> own_key;
-    auto& key = of.owner ? of.owner->shared_key : own_key;
     draft.type = each.type;
     draft.file = each.file;
     draft.content_type = each.content_type;
@@ -93,6 +99,7 @@ status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsig
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
                   std::span<const encryption_key> readers) {
   const auto& signer = of.between.key->public_half();
+  remember_readers(lane, of, readers);
   for (const auto& each : messages) {
     if (is_unsent(of.between.who, each.link))
       continue;
@@ -121,8 +128,8 @@ status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file
         return fail(
             ec::corrupt,
             "a queued private message cannot be renumbered; rotate the keys with signet id rotate, then send it again");
-      if (readers.empty() && of.owner)
-        readers = of.owner->present_readers();
+      if (readers.empty())
+        readers = of.owner ? of.owner->present_readers() : lane.readers;
       if (readers.empty() && of.owner)
         return fail(ec::not_private, "a queued private message cannot be renumbered without its recipient's keys");
       const auto key = readers.empty() ? result<box_key>{box->key} : make_box_key(readers);

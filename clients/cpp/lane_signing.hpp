@@ -21,8 +21,8 @@ public:
   virtual ~lane_owner() = default;
   virtual result<lane_file> load() = 0;
   virtual status save(const lane_file& lane) = 0;
-  /// The private messages of append_to_lane() share `shared_key`, which saves its public-key operations. A key must
-  /// never encrypt two contents for one place in the lane, so a message that is signed again gets a new key for these.
+  /// The private messages of all calls of append_to_lane() share `shared_key`. These take the place of
+  /// lane_file::readers.
   virtual std::span<const encryption_key> present_readers() const = 0;
   /// The owner resets it when the readers change, and whenever a number of the lane may be used again.
   std::optional<box_key> shared_key;
@@ -64,7 +64,7 @@ struct unsigned_message {
 status append_to_lane(lane_file& lane, const own_lane& of, std::span<const unsigned_message> messages,
                       std::span<const encryption_key> readers = {}, std::optional<wall_ms> cluster_time = std::nullopt);
 /// Signs the contents of these messages again, as the next ones of the lane. Those that their author has erased are
-/// left out. With `readers`, the private ones get a new key for these.
+/// left out. The private ones get a new key, for `readers` or else for those of the lane.
 status sign_again(lane_file& lane, const own_lane& of, std::span<const lane_file::pending> messages,
                   std::span<const encryption_key> readers = {});
 bool is_private(const lane_file::pending& message);

@@ -29,16 +29,18 @@ result<opened_message> message_opener::open(const delivered_message& message, de
   }
   if (!out.is_private)
     return out;
-  auto box = open_box(object->body, header, message.signer, keys_);
+  auto box = open_box(object->body, header, message.signer, keys_, &last_key_);
   if (!box) { // another command may have made a key meanwhile
     if (auto loaded = load_keys(header); !loaded)
       return std::unexpected(loaded.error());
     box = open_box(object->body, header, message.signer, keys_);
   }
-  if (box)
-    out.contents = std::move(box->contents);
-  else
+  if (!box) {
     out.unreadable = box.error();
+    return out;
+  }
+  out.contents = std::move(box->contents);
+  last_key_ = std::move(box->key);
   return out;
 }
 

@@ -31,13 +31,17 @@ public:
   /// An error: a key of the home cannot be loaded.
   result<opened_message> open(const delivered_message& message, device_status signer);
   /// Frees their protected memory, of which a process has a limited amount. open() loads them again.
-  void unload_keys() { keys_.clear(); }
+  void unload_keys() {
+    keys_.clear();
+    last_key_ = {};
+  }
 
 private:
   status load_keys(const message_header& of);
 
   const home& where_;
   std::vector<encryption_secret> keys_;
+  box_key last_key_; // messages that were signed together share it
 };
 
 } // namespace signet::client_core

@@ -1,5 +1,6 @@
 #include "clients/cpp/unsent.hpp"
-#include "messages/util/json_input.hpp"
+
+#include "clients/cpp/lane_codec.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -8,16 +9,15 @@ namespace {
 
 /// Lanes are replaced whole, so they can be read without their lock, which a running `signet send` holds.
 std::optional<link> find_sent_at(const own_identity& who, log_index index) {
-  constexpr std::size_t lane_bytes_max = 256 << 20;
-  std::vector<std::optional<link>> found;
+  std::vector<link> found;
   std::error_code no_lanes;
   for (const auto& file : std::filesystem::directory_iterator{who.directory / "lanes", no_lanes}) {
-    const auto lane = parse_json(as_text(read_file(file.path(), lane_bytes_max).value_or(bytes{})));
-    for (const auto& each : lane.is_object() ? lane.value("taken", nlohmann::json::array()) : nlohmann::json::array())
-      if (each.is_object() && each.value("index", std::uint64_t{0}) == value(index))
-        found.push_back(link::parse(each.value("link", "")));
+    const auto lane = read_lane_file(file.path()).value_or(lane_file{});
+    for (const auto& each : lane.taken)
+      if (each.index == index)
+        found.push_back(each.link);
   }
-  return found.size() == 1 ? found.front() : std::nullopt;
+  return found.size() == 1 ? std::optional{found.front()} : std::nullopt;
 }
 
 } // namespace

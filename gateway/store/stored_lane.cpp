@@ -1,47 +1,30 @@
 #include "gateway/store/stored_lane.hpp"
 
+#include "clients/cpp/lane_codec.hpp"
+
 namespace signet::gateway {
 namespace {
 
 using client_core::lane_file;
 
-std::size_t encoded_size(std::span<const lane_file::pending> messages) {
-  constexpr std::size_t fixed_bytes = 56;
-  std::size_t size = 0;
-  for (const auto& each : messages)
-    size += fixed_bytes + each.tag.size() + each.body.size();
-  return size;
-}
-
-bytes encode_messages(std::span<const lane_file::pending> messages, bytes out = {}) {
-  out.reserve(out.size() + encoded_size(messages));
-  for (const auto& each : messages) {
-    append_u64(out, value(each.n));
-    append_u64(out, value(each.index));
-    append(out, each.link.view());
-    append_sized(out, as_bytes(each.tag));
-    append_sized(out, each.body);
-  }
+bytes encode_messages(std::span<const lane_file::pending> messages) {
+  bytes out;
+  client_core::append_lane_messages(out, messages, false);
   return out;
 }
 
 void decode_messages(bytes_view raw, std::vector<lane_file::pending>& into) {
-  for (row_reader fields{raw}; !fields.rest().empty();) {
-    auto& message = into.emplace_back();
-    message.n = lane_number{fields.number()};
-    message.index = log_index{fields.number()};
-    message.link = fields.fixed<link>();
-    message.tag = as_text(fields.sized());
-    message.body = to_bytes(fields.sized());
-  }
+  if (!client_core::read_lane_messages(raw, into))
+    throw storage::storage_failure{ec::corrupt, "a row of the gateway's store is too short"};
 }
 
 bytes encode_lane(const lane_file& lane) {
   bytes out;
   append_u64(out, value(lane.tail.n));
   append(out, lane.tail.link.view());
-  append_u32(out, static_cast<std::uint32_t>(encoded_size(lane.waiting)));
-  return encode_messages(lane.refused, encode_messages(lane.waiting, std::move(out)));
+  client_core::append_lane_messages(out, lane.waiting, true);
+  client_core::append_lane_messages(out, lane.refused, false);
+  return out;
 }
 
 lane_file decode_lane(bytes_view raw) {

@@ -4,7 +4,7 @@
 //   lane     account ‖ signing key ‖ cluster ‖ recipient
 //   lanes    lane → n u64 ‖ link ‖ the waiting messages, sized ‖ the refused messages
 //   taken    lane ‖ n of the last message u64 → accepted messages, kept in case a restore of the cluster loses them
-//   message  n u64 ‖ log index u64 ‖ link ‖ tag, sized ‖ body, sized
+//   message  see clients/cpp/lane_codec.hpp
 
 #include "clients/cpp/lane_signing.hpp"
 #include "gateway/store/deduplication.hpp"

@@ -106,15 +106,16 @@ std::optional<box_contents> parse_box_contents(bytes_view padded) {
 }
 
 std::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                     const public_key& signer,
-                                                     std::span<const encryption_secret> mine) {
+                                                     const public_key& signer, std::span<const encryption_secret> mine,
+                                                     const box_key* known) {
   const auto refuse = [](std::string_view why) { return std::unexpected(why); };
   if (!box.empty() && box[0] != box_for_devices)
     return refuse(box[0] == box_for_group ? "not_for_this_device" : "unknown_format");
   const std::size_t count = box.size() < 2 ? 0 : box[1], head_bytes = 2 + count * box_slot_bytes;
   if (count == 0 || count > box_readers_max || box.size() < head_bytes + box_frame_bytes)
     return refuse("truncated");
-  const auto secret = unseal(box.subspan(2, head_bytes - 2), mine);
+  const bool is_known = known != nullptr && std::ranges::equal(known->head, box.first(head_bytes));
+  const auto secret = is_known ? known->secret : unseal(box.subspan(2, head_bytes - 2), mine);
   if (!secret)
     return refuse(secret.error());
   box_key key{*secret, to_bytes(box.first(head_bytes))};

@@ -38,9 +38,11 @@ struct opened_box {
   box_key key;
   box_contents contents;
 };
-/// Or the name of what is wrong. A box of a group is not_for_this_device.
+/// Or the name of what is wrong. A box of a group is not_for_this_device. `known` is the key of an earlier box that
+/// `mine` has opened. A box with the same head then needs no public-key operation.
 std::expected<opened_box, std::string_view> open_box(bytes_view box, const message_header& place,
-                                                     const public_key& signer, std::span<const encryption_secret> mine);
+                                                     const public_key& signer, std::span<const encryption_secret> mine,
+                                                     const box_key* known = nullptr);
 /// Parses the padded plaintext of a box.
 std::optional<box_contents> parse_box_contents(bytes_view padded);
 

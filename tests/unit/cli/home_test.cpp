@@ -1,5 +1,7 @@
 #include "clients/cpp/home.hpp"
 
+#include "clients/cpp/lane_codec.hpp"
+#include "clients/cpp/lane_signing.hpp"
 #include "tests/support/scratch_directory.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -39,7 +41,7 @@ BOOST_AUTO_TEST_CASE(a_home_of_a_later_format_is_neither_read_nor_written) {
   const auto alice = where.make_identity("alice");
   BOOST_REQUIRE(alice);
   const auto is_refused = [](const auto& outcome) { return !outcome && outcome.error().code == ec::wrong_format; };
-  std::ofstream(where.directory() / "format") << "2\n";
+  std::ofstream(where.directory() / "format") << "3\n";
   BOOST_TEST(is_refused(where.load("alice")));
   BOOST_TEST(is_refused(where.resolve("alice")));
   BOOST_TEST(is_refused(where.make_identity("bob")));
@@ -99,6 +101,74 @@ BOOST_AUTO_TEST_CASE(a_lane_comes_back_as_it_was_saved) {
   auto other = where.load_lane(*alice, bob->newest().keys()[0].key, cluster(), bob->who());
   BOOST_REQUIRE(other);
   BOOST_TEST((other->tail == lane_tail{}));
+}
+
+BOOST_AUTO_TEST_CASE(a_version_that_was_verified_once_is_refused_after_any_change) {
+  const auto alice = where.make_identity("alice").value();
+  const auto good = to_bytes(alice.newest().serialised());
+  const std::vector chain{good};
+  BOOST_TEST(where.save_contact(alice.who(), chain).has_value());
+  BOOST_TEST(!where.save_contact(where.make_identity("bob")->who(), chain));
+  auto forged = good;
+  forged.back() ^= 1U;  // a signature, which the link of the version does not cover
+  BOOST_REQUIRE(write_file(alice.directory / "v1", forged, true));
+  for (int attempt = 0; attempt < 2; ++attempt)
+    BOOST_TEST(!where.load("alice"));
+}
+
+BOOST_AUTO_TEST_CASE(private_messages_that_are_signed_together_share_a_key_until_they_are_renumbered) {
+  const auto alice = where.make_identity("alice").value();
+  const auto between = find_correspondence(where, "alice", "alice").value();
+  const own_lane place{where, between, cluster()};
+  const bytes secret(encryption_key::size, 7);
+  std::filesystem::create_directory(alice.directory / "reading");
+  BOOST_REQUIRE(write_file(alice.directory / "reading" / (cluster().hex() + "-1"), secret, false));
+  const auto keys = load_encryption_keys(alice, cluster()).value();
+  const std::array readers{keys.at(0).key};
+  const auto key_of = [&](const lane_file::pending& message) {
+    return open_box(read_object(message.body)->body, *read_header(message.body), between.key->public_half(), keys).value().key.secret;
+  };
+  lane_file lane;
+  const std::vector<unsigned_message> messages{{"text", {}, "refused", {}, 0, {}}, {"text", {}, "renumbered", {}, 0, {}}};
+  BOOST_REQUIRE(append_to_lane(lane, place, messages, readers));
+  const auto shared = key_of(lane.waiting[0]);
+  BOOST_TEST((key_of(lane.waiting[1]) == shared));
+
+  BOOST_REQUIRE(place.save(lane));
+  lane = place.load().value();
+  const std::vector behind{lane.waiting[1]};
+  lane.refuse(2);
+  BOOST_REQUIRE(sign_again(lane, place, behind));
+  BOOST_TEST((lane.waiting.at(0).n == lane_number{1}));
+  BOOST_TEST((key_of(lane.waiting[0]) != shared));
+}
+
+BOOST_AUTO_TEST_CASE(a_lane_of_format_1_is_read_and_its_next_save_raises_the_format) {
+  const auto alice = where.make_identity("alice").value();
+  const auto device = where.load_key(alice, key_purpose::sign)->public_half();
+  BOOST_REQUIRE(where.save_lane(alice, device, cluster(), alice.who(), {}));
+  std::filesystem::remove(where.directory() / "format");
+  const auto end = R"("n":7,"link":")" + std::string(64, 'a') + '"';
+  std::ofstream(std::filesystem::directory_iterator(alice.directory / "lanes")->path()) << "{" << end << R"(,"waiting":[{)" << end << R"(,"body":"AQID"}]})";
+  for (int saves = 0; saves < 2; ++saves) {
+    const auto lane = where.load_lane(alice, device, cluster(), alice.who()).value();
+    BOOST_TEST((lane.tail.n == lane_number{7} && lane.waiting.at(0).link == lane.tail.link));
+    BOOST_TEST((lane.waiting.at(0).body == bytes{1, 2, 3}));
+    BOOST_TEST(where.count_waiting(alice, device) == 1U);
+    BOOST_REQUIRE(where.save_lane(alice, device, cluster(), alice.who(), lane));
+  }
+  BOOST_TEST(as_text(read_file(where.directory() / "format", 64).value()) == "2\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_lane_file_is_refused_if_it_is_cut_anywhere_or_extended) {
+  const lane_file::pending message{lane_number{1}, {}, {1, 2, 3}, log_index{9}};
+  auto raw = encode_lane_file({{lane_number{1}, {}}, {message}, {message, message}, {message}, {encryption_key{}}});
+  const auto whole = decode_lane_file(raw).value();
+  BOOST_TEST(encode_lane_file(whole) == raw);
+  for (std::size_t size = 0; size < raw.size(); ++size)
+    BOOST_TEST(!decode_lane_file(bytes_view{raw}.first(size)), size);
+  raw.push_back(0);
+  BOOST_TEST(!decode_lane_file(raw));
 }
 
 BOOST_AUTO_TEST_CASE(a_damaged_lane_file_is_an_error_and_not_a_new_lane) {

@@ -54,6 +54,16 @@ BOOST_AUTO_TEST_CASE(what_is_changed_or_moved_is_refused_by_name) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_known_key_opens_only_boxes_with_its_head) {
+  const auto& at = all["place"];
+  const auto key = make_box_key({&mine.key, 1}).value(), other = make_box_key({&mine.key, 1}).value();
+  const auto box = make_box(key, place(at), signer(at), {"text", {}, {}, {}, {1, 2, 3}});
+  BOOST_TEST(open_box(box, place(at), signer(at), {}, &key).value().contents.body == (bytes{1, 2, 3}));
+  BOOST_TEST(open_box(box, place(at), signer(at), {}, &other).error() == "not_for_this_device");
+  BOOST_TEST(open_box(box, place(at), signer(at), {&mine, 1}, &other).has_value());
+  BOOST_TEST(open_box(box, {}, signer(at), {}, &key).error() == "moved");
+}
+
 BOOST_AUTO_TEST_CASE(no_byte_of_a_record_can_change) {
   const auto holds = [cluster = place(all["place"]).cluster](const bytes& record) {
     return verify(parse_reader(record).value_or(reader_record{}), cluster);
