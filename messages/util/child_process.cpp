@@ -36,6 +36,13 @@ void reset_signals(posix_spawnattr_t& how, bool is_isolated) {
   ::posix_spawnattr_setflags(&how, is_isolated ? isolated : short{POSIX_SPAWN_SETSIGMASK});
 }
 
+/// Reads the last bytes of a file, and closes it.
+std::string take_end_of(descriptor file, off_t bytes_max) {
+  const auto end = std::max<off_t>(::lseek(file.get(), 0, SEEK_END), 0), size = std::min(end, bytes_max);
+  std::string text(static_cast<std::size_t>(size), '\0');
+  return ::pread(file.get(), text.data(), text.size(), end - size) == size ? text : std::string{};
+}
+
 } // namespace
 
 std::vector<char*> exec_pointers(std::vector<std::string>& words) {
@@ -70,14 +77,15 @@ status child_process::start(const std::string& program, std::vector<std::string>
                             const std::map<std::string, std::string>& variables) {
   stop();
   output_ = descriptor{::memfd_create("child-output", MFD_CLOEXEC)};
-  if (!output_)
+  errors_ = descriptor{::memfd_create("child-errors", MFD_CLOEXEC)};
+  if (!output_ || !errors_)
     return fail(ec::io, std::string{"cannot create a file for its output: "} + std::strerror(errno));
   const auto name = words.front();
-  const auto child =
-      spawn_process({.program = program,
-                     .words = std::move(words),
-                     .descriptors = {{-1, STDIN_FILENO}, {output_.get(), STDOUT_FILENO}, {-1, STDERR_FILENO}},
-                     .variables = variables});
+  const auto child = spawn_process(
+      {.program = program,
+       .words = std::move(words),
+       .descriptors = {{-1, STDIN_FILENO}, {output_.get(), STDOUT_FILENO}, {errors_.get(), STDERR_FILENO}},
+       .variables = variables});
   if (!child)
     return fail(ec::io, "cannot start " + name + ": " + child.error().context);
   id_ = *child;
@@ -86,7 +94,7 @@ status child_process::start(const std::string& program, std::vector<std::string>
 
 std::optional<child_process::outcome> child_process::wait(std::chrono::milliseconds timeout) {
   constexpr std::chrono::milliseconds poll_period{10};
-  constexpr off_t output_bytes_max = 64 << 20;
+  constexpr off_t output_bytes_max = 64 << 20, errors_bytes_max = 64 << 10;
   if (!is_running())
     return std::nullopt;
   int how = -1;
@@ -96,12 +104,8 @@ std::optional<child_process::outcome> child_process::wait(std::chrono::milliseco
     std::this_thread::sleep_for(poll_period);
   }
   id_ = 0;
-  std::string text(
-      static_cast<std::size_t>(std::clamp<off_t>(::lseek(output_.get(), 0, SEEK_END), 0, output_bytes_max)), '\0');
-  if (::pread(output_.get(), text.data(), text.size(), 0) < 0)
-    text.clear();
-  output_.close();
-  return outcome{how == 0, std::move(text)};
+  return outcome{how == 0, take_end_of(std::move(output_), output_bytes_max),
+                 take_end_of(std::move(errors_), errors_bytes_max)};
 }
 
 void child_process::stop() {

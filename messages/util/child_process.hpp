@@ -31,12 +31,12 @@ struct spawn_request {
 /// The child has no blocked signals, and the caller must wait for it. not_found or io: the context is the reason alone.
 result<pid_t> spawn_process(spawn_request request);
 
-/// A program that runs beside this process. Its standard output is collected, and its standard error is discarded.
+/// A program that runs beside this process. Its standard output and its standard error are collected.
 class child_process {
 public:
   struct outcome {
     bool has_succeeded = false;
-    std::string output;
+    std::string output, errors;
   };
 
   child_process() = default;
@@ -54,7 +54,7 @@ public:
 
 private:
   pid_t id_ = 0;
-  descriptor output_;
+  descriptor output_, errors_;
 };
 
 } // namespace signet

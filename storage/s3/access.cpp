@@ -34,7 +34,7 @@ std::string choose_credentials_file(const variables& from, const std::string& pr
 
 status read_endpoint(const std::string& url, access& out) {
   if (url.empty())
-    return fail(ec::configuration, "no S3 endpoint is configured; set AWS_ENDPOINT_URL, for example to "
+    return fail(ec::configuration, "no S3 endpoint is configured; set AWS_ENDPOINT_URL_S3, for example to "
                                    "https://s3.eu-west-1.amazonaws.com");
   const auto separator = std::min(url.find("://"), url.size());
   out.scheme = url.substr(0, separator);
@@ -78,12 +78,12 @@ result<access> read_access(const variables& from, std::string_view bucket) {
   if (addressing != "virtual" && addressing != "path")
     return fail(ec::configuration, "the S3 addressing style must be path or virtual, not \"" + addressing + "\"");
   out.virtual_hosted = addressing == "virtual";
-  out.ca_file = first_set(from, {"AWS_CA_BUNDLE"});
+  out.ca_file = first_set(from, {"SIGNET_S3_CA_FILE", "AWS_CA_BUNDLE"});
   if (auto checked = check_pem_file_size(out.ca_file); !checked)
     return std::unexpected(checked.error());
   out.fixed = {first_set(from, {"AWS_ACCESS_KEY_ID"}), first_set(from, {"AWS_SECRET_ACCESS_KEY"}),
                first_set(from, {"AWS_SESSION_TOKEN"})};
-  out.profile = first_set(from, {"AWS_PROFILE"}, "default");
+  out.profile = first_set(from, {"SIGNET_S3_PROFILE", "AWS_PROFILE"}, "default");
   if (out.fixed.key_id.empty())
     out.credentials_file = choose_credentials_file(from, out.profile);
   return out.current_credentials().transform([&](const credentials&) { return out; });

@@ -46,6 +46,29 @@ result<temporary_credentials> read_process_output(const std::string& output, con
       });
 }
 
+/// The last line of its standard error. A careless program may have put credentials there, so the values of its
+/// output and all words that look like a key are hidden.
+std::string message_of_process(const child_process::outcome& done) {
+  constexpr std::size_t key_bytes_min = 32, shown_bytes_max = 300;
+  constexpr std::string_view hidden = "[hidden]";
+  constexpr std::string_view key_characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=_-";
+  auto line = done.errors.substr(0, done.errors.find_last_not_of(" \r\n") + 1);
+  line.erase(0, line.rfind('\n') + 1);
+  if (const auto said = parse_json(done.output); said.is_object())
+    for (const auto& each : said)
+      if (const auto* text = each.get_ptr<const std::string*>(); text != nullptr && !text->empty())
+        for (auto at = line.find(*text); at != line.npos; at = line.find(*text, at + hidden.size()))
+          line.replace(at, text->size(), hidden);
+  std::string out;
+  for (std::size_t at = 0; at < line.size() && out.size() < shown_bytes_max;) {
+    const auto size = std::min(line.find_first_not_of(key_characters, at), line.size()) - at;
+    const bool is_printable = line[at] >= ' ' && line[at] < 0x7f;
+    out += size >= key_bytes_min ? hidden : is_printable ? std::string_view{line}.substr(at, std::max(size, 1UZ)) : "?";
+    at += std::max(size, 1UZ);
+  }
+  return out;
+}
+
 result<temporary_credentials> ask_process(const std::string& command, const std::string& source) {
   const auto words = split_words(command);
   if (words.empty())
@@ -54,9 +77,13 @@ result<temporary_credentials> ask_process(const std::string& command, const std:
   if (const auto started = program.start(words.front(), words, process_variables()); !started)
     return fail(ec::configuration, source + ": " + started.error().context);
   const auto done = program.wait(std::chrono::seconds{20});
-  if (!done || !done->has_succeeded)
+  if (!done)
+    return fail(ec::configuration, source + " did not end within 20 s; run it as the same user to see why");
+  if (!done->has_succeeded) {
+    const auto message = message_of_process(*done);
     return fail(ec::configuration,
-                source + (done ? " has failed" : " did not end within 20 s") + "; run it as the same user to see why");
+                source + " has failed" + (message.empty() ? "; run it as the same user to see why" : ": " + message));
+  }
   return read_process_output(done->output, source);
 }
 

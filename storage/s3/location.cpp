@@ -20,7 +20,7 @@ result<location> parse_location(std::string_view text) {
   // The location is not quoted here, because the usual mistake is to put credentials in front of the bucket.
   if (out.bucket.empty() || !is_alphanumeric(out.bucket.front()) || !std::ranges::all_of(out.bucket, is_allowed))
     return fail(ec::configuration, "cannot use the s3:// location: it must start with a bucket name of lowercase "
-                                   "letters, digits, dots and hyphens. Set the server in AWS_ENDPOINT_URL");
+                                   "letters, digits, dots and hyphens. Set the server in AWS_ENDPOINT_URL_S3");
   if (!out.prefix.empty() && !out.prefix.ends_with('/'))
     out.prefix += '/';
   if (out.prefix.size() > prefix_bytes_max)

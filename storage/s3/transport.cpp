@@ -58,7 +58,7 @@ std::unexpected<error> failure_of(CURLcode code) {
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE:
       return fail(ec::configuration,
-                  "the server's certificate cannot be verified; for a private CA, set AWS_CA_BUNDLE");
+                  "the server's certificate cannot be verified; for a private CA, set s3.ca_file or AWS_CA_BUNDLE");
     case CURLE_URL_MALFORMAT: return fail(ec::configuration, "the endpoint is not a valid URL");
     default: return fail(ec::io, curl_easy_strerror(code));
   }

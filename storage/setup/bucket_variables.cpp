@@ -4,8 +4,7 @@
 
 namespace signet {
 
-storage::s3::variables bucket_variables(const s3_settings& settings) {
-  auto out = storage::s3::process_variables();
+storage::s3::variables bucket_variables(const s3_settings& settings, storage::s3::variables out) {
   const auto set = [&](const char* name, const std::string& to) {
     if (!to.empty())
       out[name] = to;
@@ -15,6 +14,10 @@ storage::s3::variables bucket_variables(const s3_settings& settings) {
   set("AWS_SHARED_CREDENTIALS_FILE", settings.credentials_file);
   set("AWS_CONFIG_FILE", settings.credentials_file);
   set("SIGNET_S3_ADDRESSING", settings.addressing);
+  // A credential_process inherits these variables, and must not apply the next two to its own requests.
+  set("SIGNET_S3_PROFILE", settings.profile);
+  set("SIGNET_S3_CA_FILE", settings.ca_file);
+  set("AWS_MAX_ATTEMPTS", settings.max_attempts != 0 ? std::to_string(settings.max_attempts) : "");
   if (!settings.credentials_file.empty())
     out.erase("AWS_ACCESS_KEY_ID");
   return out;

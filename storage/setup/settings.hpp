@@ -82,7 +82,8 @@ struct files_settings {
 
 /// How to reach the object store. An empty value leaves the AWS_ variable of the same meaning in effect.
 struct s3_settings {
-  std::string endpoint, region, credentials_file, addressing;
+  std::string endpoint, region, credentials_file, profile, addressing, ca_file;
+  std::int64_t max_attempts = 0;
 };
 
 /// How fast a cluster notices that its leader is gone. The same on all nodes.

@@ -2,12 +2,17 @@
 import base64
 import hashlib
 import json
+import os
 import select
 import socket
+import ssl
 import threading
 import unittest
+from unittest import mock
 
 from tests.system.bucket.machines import MachinesCase
+from tests.system.bucket.s3_protocol import KEY_ID
+from tests.system.support.node import make_certificate
 from tests.system.support.processes import free_ports, wait_for
 
 PREFIX = "signet-join-1."
@@ -106,6 +111,33 @@ class Joining(MachinesCase):
         (c.directory / "recovery.key").unlink()
         self.finish(self.begin(c, "node", "join", tokens[1]), first, inviter)
         self.assertIn("# edited", c.conf.read_text())
+
+    def test_the_nodes_get_every_s3_setting_of_the_command_that_wrote_their_file(self):
+        files, context = make_certificate(self.here), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(files["certificate"], files["key"])
+        self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
+        a, b, _ = self.machines
+        keys = f"aws_access_key_id = {KEY_ID}\naws_secret_access_key = {os.environ.pop('AWS_SECRET_ACCESS_KEY')}\n"
+        (a.directory / "s3-credentials").write_text("[backups]\n" + keys)
+        del os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_ENDPOINT_URL"]
+        given = {"AWS_ENDPOINT_URL_S3": self.endpoint.replace("http:", "https:"), "AWS_PROFILE": "backups"}
+        given |= {"AWS_CA_BUNDLE": files["certificate"], "AWS_MAX_ATTEMPTS": "3"}
+        with mock.patch.dict(os.environ, given):
+            self.write_config("--backup", self.location)
+        self.assertIn("max_attempts = 3", a.conf.read_text())
+        inviter, tokens = self.invite(2)
+        joining = [self.begin(each, "node", "join", token) for each, token in zip(self.machines[1:], tokens)]
+        self.finish(*joining, inviter)
+
+        def verdict():
+            done = b.signet("doctor", "--config", b.conf, "--name", "b", "--json", check=False)
+            [found] = [each for each in json.loads(done.stdout)["checks"] if each["check"] == "bucket"]
+            return f"{found['level']} {found['says']}"
+
+        self.assertRegex(verdict(), "^ok")
+        b.conf.write_text(b.conf.read_text().replace("ca_file", "#ca_file"))
+        with mock.patch.dict(os.environ, given):
+            self.assertRegex(verdict(), "^problem .* works only with the AWS_ variables")
 
     def test_a_new_cluster_is_restricted_and_a_lost_founder_joins_it_again(self):
         a, b, c = self.machines

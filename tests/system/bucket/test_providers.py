@@ -122,6 +122,11 @@ class Credentials(FileBucketCase):
             self.assert_refused(done, 73, words)
             self.assertNotIn(SECRET, done.stdout + done.stderr)
 
+    def test_the_last_message_of_a_failed_process_is_shown_without_words_that_look_like_keys(self):
+        script = f"echo first >&2; echo Your session has expired: {'k3Y/' * 10} >&2; exit 1"
+        done = self.list_with("credentials", f"[default]\ncredential_process = sh -c '{script}'\n")
+        self.assert_refused(done, 73, "has failed: Your session has expired: [hidden]")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -110,6 +110,26 @@ std::string files_location(const bucket_user& node) {
   return logged->is_in_use ? logged->location : "";
 }
 
+result<storage::s3::client> open_bucket(const std::string& url, const storage::s3::variables& variables) {
+  return storage::s3::client::open(url, variables, {.attempts = 2, .stall_timeout = std::chrono::seconds{10}});
+}
+
+/// A node that a service manager starts does not have the variables of the shell that runs the doctor.
+std::optional<finding> check_own_settings(const std::string& url, const s3_settings& settings) {
+  auto others = storage::s3::process_variables();
+  const auto is_of_aws = [](const auto& each) { return each.first.starts_with("AWS_"); };
+  if (settings.endpoint.empty() || settings.credentials_file.empty() || std::erase_if(others, is_of_aws) == 0)
+    return std::nullopt;
+  auto bucket = open_bucket(url, bucket_variables(settings, others));
+  const auto usable = bucket ? try_permissions(*bucket) : std::unexpected(bucket.error());
+  if (usable)
+    return std::nullopt;
+  return finding{severity::problem, "bucket",
+                 url +
+                     " works only with the AWS_ variables of this command; put their values into [s3]. Without them: " +
+                     usable.error().context};
+}
+
 } // namespace
 
 std::vector<std::string> bucket_locations(const bucket_user& node) {
@@ -124,14 +144,15 @@ std::vector<std::string> bucket_locations(const bucket_user& node) {
 }
 
 std::vector<finding> examine_bucket(const std::string& url, const bucket_user& node) {
-  auto bucket = storage::s3::client::open(url, bucket_variables(node.settings.s3),
-                                          {.attempts = 2, .stall_timeout = std::chrono::seconds{10}});
+  auto bucket = open_bucket(url, bucket_variables(node.settings.s3));
   if (!bucket)
     return {{severity::problem, "bucket", bucket.error().context}};
   const auto usable = try_permissions(*bucket);
   std::vector<finding> out{
       usable ? finding{severity::good, "bucket", "the credentials can write, read, list and delete in " + url}
              : finding{severity::problem, "bucket", usable.error().context}};
+  if (auto lacking = usable ? check_own_settings(url, node.settings.s3) : std::nullopt)
+    out.front() = std::move(*lacking);
   if (const auto skew = bucket->clock_skew())
     out.push_back(check_bucket_clock(*skew));
   // Object Lock can be the reason why the probe has failed.

@@ -118,7 +118,7 @@ status write_node_secret(const fs::path& file, bytes_view content) {
   return write_secret_file(with_parent_directory(file), content).and_then([&] { return share_with_service(file); });
 }
 
-status write_credentials(const fs::path& file, const storage::s3::access& from) {
+status write_credentials(const fs::path& file, const storage::s3::access& from, const std::string& profile) {
   if (std::error_code ignored; fs::exists(file, ignored))
     return {};
   return from.current_credentials().and_then([&](const storage::s3::credentials& found) -> status {
@@ -126,9 +126,24 @@ status write_credentials(const fs::path& file, const storage::s3::access& from) 
       return fail(ec::configuration, "these S3 credentials expire, so a node cannot keep them; write " + file.string() +
                                          " with a credential_process (docs/reference/s3.md)");
     print_warning("storing the S3 credentials of this command in " + file.string());
-    return write_node_secret(file, as_bytes("[default]\naws_access_key_id = " + found.key_id +
+    const auto heading = "[" + (profile.empty() ? "default" : profile) + "]";
+    return write_node_secret(file, as_bytes(heading + "\naws_access_key_id = " + found.key_id +
                                             "\naws_secret_access_key = " + found.secret + "\n"));
   });
+}
+
+status copy_authority(const fs::path& file, const storage::s3::access& from) {
+  constexpr std::size_t bundle_bytes_max = 4 << 20;
+  if (from.ca_file.empty())
+    return {};
+  const auto bundle = read_file(from.ca_file, bundle_bytes_max);
+  if (!bundle)
+    return fail(ec::configuration, "cannot read the certificates in " + from.ca_file + "; correct AWS_CA_BUNDLE");
+  const auto written = write_node_secret(file, *bundle);
+  if (!written && written.error().code == ec::already_exists)
+    return fail(ec::configuration,
+                file.string() + " differs from " + from.ca_file + "; move it away, or name it in AWS_CA_BUNDLE");
+  return written;
 }
 
 status share_with_service(const fs::path& file) {

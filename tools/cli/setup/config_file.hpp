@@ -22,7 +22,10 @@ status write_config(const std::filesystem::path& file, const std::string& text);
 /// It replaces no file. already_exists: the file has other contents.
 status write_node_secret(const std::filesystem::path& file, bytes_view content);
 /// Unless the file exists, stores the credentials of this command for the node. It refuses temporary ones.
-status write_credentials(const std::filesystem::path& file, const storage::s3::access& from);
+status write_credentials(const std::filesystem::path& file, const storage::s3::access& from,
+                         const std::string& profile = {});
+/// Copies the certificates that `from` trusts, if it names any, so that the node can read them.
+status copy_authority(const std::filesystem::path& file, const storage::s3::access& from);
 /// If root has written a secret, lets the group of the service read it.
 status share_with_service(const std::filesystem::path& file);
 /// If root has created a data directory below another user's directory, gives it to that user.

@@ -1,5 +1,6 @@
 // signet cluster init
 #include "storage/s3/access.hpp"
+#include "storage/s3/credentials.hpp"
 #include "storage/s3/location.hpp"
 #include "storage/setup/founding.hpp"
 #include "tools/cli/commands.hpp"
@@ -41,6 +42,20 @@ std::string setting_line(const char* key, const std::string& content) {
   return key + (" = " + quoted_setting(content)) + "\n";
 }
 
+/// A node does not have the variables of this command.
+std::string optional_s3_settings(const init_flags& flags, const storage::s3::access& bucket) {
+  std::string out;
+  // A file that this command writes has only the default profile.
+  if (bucket.profile != "default" && fs::exists(flags.secret("s3-credentials")) &&
+      storage::s3::has_credentials(flags.secret("s3-credentials"), bucket.profile))
+    out += setting_line("profile", bucket.profile);
+  if (!bucket.ca_file.empty())
+    out += setting_line("ca_file", flags.secret("s3-ca.pem"));
+  if (const auto attempts = storage::s3::process_variables()["AWS_MAX_ATTEMPTS"]; !attempts.empty())
+    out += "max_attempts = " + attempts + "\n";
+  return out;
+}
+
 std::string backup_sections(const init_flags& flags, const std::optional<storage::s3::access>& bucket) {
   if (flags.backup.empty())
     return {};
@@ -50,7 +65,7 @@ std::string backup_sections(const init_flags& flags, const std::optional<storage
     out += "\n[s3]\n" + setting_line("endpoint", bucket->scheme + "://" + bucket->host) +
            setting_line("region", bucket->region) +
            setting_line("addressing", bucket->virtual_hosted ? "virtual" : "path") +
-           setting_line("credentials_file", flags.secret("s3-credentials"));
+           setting_line("credentials_file", flags.secret("s3-credentials")) + optional_s3_settings(flags, *bucket);
   return out;
 }
 
@@ -120,6 +135,7 @@ status init_cluster(const init_flags& flags, const common_flags& common) {
             " already has a store; give another --data, or see Grow from one node to three in docs/operate/cluster.md");
   return first.and_then([&](const node_settings& made) { return check_config_replaceable(flags.config, made.cluster); })
       .and_then([&] { return *bucket ? write_credentials(first->s3.credentials_file, **bucket) : status{}; })
+      .and_then([&] { return *bucket ? copy_authority(first->s3.ca_file, **bucket) : status{}; })
       .and_then([&] { return flags.backup.empty() ? status{} : make_recovery_key(first->backup.passphrase_file); })
       .and_then([&] { return write_config(flags.config, text); })
       .transform([&] { print_new_config(flags, *first, common); });
@@ -147,7 +163,7 @@ void add_cluster_init_command(CLI::App& cluster, invocation& call) {
       ->option_text("DIR");
   command
       ->add_option("--secrets", flags->secrets,
-                   "Directory of tls.crt, tls.key, recovery.key and s3-credentials (default: that of --config)")
+                   "Directory of tls.crt, tls.key, recovery.key and the files for S3 (default: that of --config)")
       ->option_text("DIR");
   command
       ->add_option("--metrics", flags->metrics,

@@ -22,7 +22,8 @@ struct join_flags {
 /// The secrets that are the same on all nodes, by their keys in cluster.conf. A node's disk key is not among them.
 std::map<std::string, std::string> shared_files_of(const node_settings& settings) {
   std::map<std::string, std::string> out{{"backup.passphrase_file", settings.backup.passphrase_file},
-                                         {"s3.credentials_file", settings.s3.credentials_file}};
+                                         {"s3.credentials_file", settings.s3.credentials_file},
+                                         {"s3.ca_file", settings.s3.ca_file}};
   std::erase_if(out, [](const auto& each) { return each.second.empty() || each.second.starts_with("/run/"); });
   return out;
 }

@@ -30,12 +30,17 @@ status restore_secrets(const restore_flags& flags, const node_settings& settings
                   " differs from the given secret, and will encrypt this node's backups");
   else if (!written)
     return written;
-  if (const auto access = storage::s3::read_access(storage::s3::process_variables(), {});
-      access && can_write(settings.s3.credentials_file))
-    if (const auto written = write_credentials(settings.s3.credentials_file, *access); !written)
+  const auto restore_from_variables = [&](const std::string& file, const auto& write) {
+    const auto access = storage::s3::read_access(storage::s3::process_variables(), {});
+    if (const auto written = access && can_write(file) ? write(file, *access) : status{}; !written)
       print_warning("warning: " + written.error().context);
+  };
+  restore_from_variables(settings.s3.credentials_file, [&](const auto& file, const auto& access) {
+    return write_credentials(file, access, settings.s3.profile);
+  });
+  restore_from_variables(settings.s3.ca_file, copy_authority);
   for (const auto& each : {settings.listen.certificate, settings.listen.key, settings.backup.passphrase_file,
-                           settings.s3.credentials_file, settings.storage.key_file})
+                           settings.s3.credentials_file, settings.s3.ca_file, settings.storage.key_file})
     if (is_missing(each))
       print_warning("warning: the node needs " + each +
                     ", which a backup does not contain; create it before you start the node");
