@@ -216,7 +216,15 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return fail(ec::not_authorized, std::string(mqtt::name(said.code)) + " from " + options.url + " for " + who.name,
                 said.code == mqtt::reason_code::not_authorized ? error_cause::login_denied : error_cause::unspecified);
   };
-  auto first = me.await(is_login, "challenge");
+  // A login has no outcome that could be unknown, so its error says only what failed.
+  auto await_login = [&](const char* what) {
+    return me.await(is_login, what).transform_error([&](error why) {
+      if (why.code != ec::unknown_outcome || why.cause != error_cause::unspecified)
+        return why;
+      return error{why.code, "cannot log in at " + options.url + ": " + why.context, error_cause::explained};
+    });
+  };
+  auto first = await_login("challenge");
   if (!first)
     return std::unexpected(first.error());
   if (auto* said = std::get_if<mqtt::connack>(&*first))
@@ -262,7 +270,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     answer.props.add_user(std::string(gateway_property), options.gateway_key->sign(label::login_client, transcript.encoded()).hex());
   if (auto sent = me.send(answer); !sent)
     return std::unexpected(sent.error());
-  auto second = me.await(is_login, "answer to the login");
+  auto second = await_login("answer to the login");
   if (!second)
     return std::unexpected(second.error());
   auto* said = std::get_if<mqtt::connack>(&*second);

@@ -72,7 +72,8 @@ class CommitPath(Visited):
                 refused = node.signet(*command, check=False)
                 self.assertNotEqual(refused.returncode, 0)
                 self.assertIn("tail is missing", refused.stdout + refused.stderr)
-            node.signet("backup", "--data", node.data, "--without-tail", "partial")
+            partial = node.signet("backup", "--data", node.data, "--without-tail", "partial")
+            self.assertIn("lacks what the node acknowledged", partial.stderr)
             node.signet("restore", "partial", "--data", "restored", "--name", "a", "--new-keys")
 
             (cluster.directory / "tail").rename(node.data / "tail")

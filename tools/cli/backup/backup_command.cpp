@@ -18,6 +18,7 @@
 #include "tools/cli/backup/backup_output.hpp"
 #include "tools/cli/backup/bot_secret.hpp"
 #include "tools/cli/backup/bucket_upload.hpp"
+#include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
 #include "tools/cli/backup/recovery_update.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -258,6 +259,8 @@ int backup(backup_flags flags, const common_flags& common) {
   how.data = flags.data;
   how.with_files = !flags.without_files;
   how.ignores_tail = flags.without_tail;
+  if (flags.without_tail)
+    print_warning("warning: this backup lacks what the node acknowledged in up to 250 ms before it stopped");
   how.time = choose_backup_time(flags.data);
   how.file = place_of(flags.file, *how.time);
   how.progress = progress_on_terminal("read", common);

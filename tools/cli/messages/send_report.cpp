@@ -6,7 +6,8 @@
 namespace signet::cli {
 namespace {
 
-constexpr const char* kept_for_next = "; it is kept and will be sent first by the next signet send";
+constexpr const char* kept_for_next =
+    "; the message is kept and will be sent first by the next signet send, so do not supply it again";
 
 /// What a refused message needs its author to do.
 std::string advice(const outcome& said, const std::string& reason) {
@@ -25,7 +26,10 @@ std::string advice(const outcome& said, const std::string& reason) {
       return "the recipient is not published here, or was erased; a new recipient must first run: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";
     case outcome_code::file_missing: return "its file is no longer stored; send it again";
-    default: return "";
+    case outcome_code::too_large:
+      return (reason.empty() ? "it exceeds a limit of the node" : harmless(reason)) +
+             "; split it, or send it as a file";
+    default: return harmless(reason);
   }
 }
 
@@ -35,7 +39,10 @@ struct stop_reporter {
 
   int operator()(const error& problem) const { return report(problem, common); }
   int operator()(const outcome_unknown& stop) const {
-    return report({ec::unknown_outcome, stop.detail + kept_for_next}, common);
+    // The general advice of this code is to repeat the request, which would send a second message.
+    return report(
+        {ec::unknown_outcome, "the outcome is unknown: " + stop.detail + kept_for_next, error_cause::explained},
+        common);
   }
   int operator()(const batch_not_taken& stop) const {
     std::cerr << "signet: temporarily refused: "
@@ -67,12 +74,15 @@ void print_outcome(const message_outcome& said, bool is_quiet, const common_flag
       line["private"] = is_private(said.message);
     print(line);
   }
-  if (!outcome.good())
+  if (!outcome.good()) {
+    const auto next_step = advice(outcome, said.reason);
     std::cerr << "signet: message " << value(said.message.n) << (said.is_new ? "" : " of an earlier command")
-              << " was not accepted (" << paint(colour::red, word, 2) << "): " << advice(outcome, said.reason) << "\n";
-  else if (!common.json && !is_quiet && said.lane_size <= listed_max)
+              << " was not accepted (" << paint(colour::red, word, 2) << ")" << (next_step.empty() ? "" : ": ")
+              << next_step << "\n";
+  } else if (!common.json && !is_quiet && said.lane_size <= listed_max) {
     std::cout << paint(colour::green, word) << "  n " << value(said.message.n) << "  log index " << value(outcome.index)
               << "\n";
+  }
 }
 
 int report_delivery(const lane_delivery::delivery_result& ended, const common_flags& common) {
