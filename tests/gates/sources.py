@@ -18,6 +18,7 @@ BUILT_ELSEWHERE = {
     "tests/system/cpp_client/programs/many_identities/main.cpp": "tests/system/cpp_client/programs/CMakeLists.txt",
     "tools/bench/alarms.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/commit_probe.cpp": "tools/bench/CMakeLists.txt",
+    "tools/bench/comparison/mirrors/mirror.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/gateway_load.cpp": "tools/bench/gateway",
     "tools/bench/jetstream_load/main.cpp": "tools/bench/comparison/clusters.py",
     "tools/bench/slow_flushes/main.cpp": "tools/bench/comparison/slow_flushes.py",

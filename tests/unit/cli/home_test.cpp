@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_lane_comes_back_as_it_was_saved) {
 BOOST_AUTO_TEST_CASE(a_version_that_was_verified_once_is_refused_after_any_change) {
   const auto alice = where.make_identity("alice").value();
   const auto good = to_bytes(alice.newest().serialised());
-  const std::vector chain{good};
+  const std::vector<bytes> chain{good};
   BOOST_TEST(where.save_contact(alice.who(), chain).has_value());
   BOOST_TEST(!where.save_contact(where.make_identity("bob")->who(), chain));
   auto forged = good;

@@ -16,8 +16,8 @@ class Aim:
 
 Results = dict[Aim, Ratio]
 
-REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 2.5)
-ONE_WORKFLOW = Aim("One workflow of 200 steps: rate against Restate", 1)
+REQUESTS = Aim("Request and reply, 50 users of the JavaScript client: rate against Restate", 3)
+ONE_WORKFLOW = Aim("One workflow of 200 steps: rate against Restate", 1.4)
 MANY_WORKFLOWS = Aim("50 workflows of 20 steps: rate against Restate", 2)
 STEP_GROWTH = Aim("CPU time of 1,000 steps against 100", 12, True)
 FAN_OUT_GROWTH = Aim("CPU time of calls to 1,000 actors against 100", 15, True)
