@@ -14,7 +14,7 @@ from .servers import Signet
 
 class Load(NamedTuple):
     size_bytes: int
-    count: int
+    messages: int
 
 
 LOADS = (Load(100, 2_000), Load(100_000, 60))
@@ -30,7 +30,7 @@ def all_interfaces(node: Signet) -> Iterator[list[Interface]]:
 
 def measure(node: Signet, interface: Interface, load: Load, plan: Plan) -> Run:
     """Each message is sent, and then received or answered. The node's time includes its bots."""
-    count = max(1, round(load.count * plan.seconds))
+    count = max(1, round(load.messages * plan.seconds))
 
     def seconds_so_far() -> tuple[float, float, float]:
         return time.monotonic(), cpu.seconds_with_descendants([node.process.pid]), interface.cpu_seconds()
