@@ -2,6 +2,7 @@
 
 #include "actors/bridge/connection.hpp"
 #include "actors/security/refusals.hpp"
+#include "actors/supervision/scheduler.hpp"
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -281,7 +282,8 @@ status bridge::start(session_maker new_session) {
   for (auto& each : in.threads)
     each.thread = std::thread{[home = each.home] {
       ::pthread_setname_np(::pthread_self(), "signet.network");
-      home->io.run();
+      while (home->io.run_one() != 0)
+        run_reserved_actor();
     }};
   return {};
 }

@@ -1,6 +1,7 @@
 // Reading from a connection: the WebSocket upgrade, frames, and MQTT packets for the session.
 #include "actors/bridge/connection.hpp"
 #include "actors/bridge/link_messages.hpp"
+#include "actors/supervision/scheduler.hpp"
 #include "messages/envelope/login.hpp"
 
 #include <boost/asio/post.hpp>
@@ -13,6 +14,8 @@ namespace {
 constexpr std::size_t packet_overhead_bytes = 200;
 /// Reads are small before authentication, so most of the data that follows CONNECT stays in the kernel.
 constexpr std::size_t early_read_bytes_max = 2 * 1024;
+/// The network thread handles so little input itself if the workers are asleep. More would delay other sockets.
+constexpr std::size_t inline_bytes_max = 4 * 1024;
 
 std::string now_as_http_date() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -221,6 +224,9 @@ bool connection::decode_some() {
     all_->counters.packets_in.fetch_add(batch.packets.size(), std::memory_order_relaxed);
     if (!begin_session())
       return false;
+    std::optional<reserve_ready_actor> on_this_thread;
+    if (reading_as_ == link_state::attached && batch.credit <= inline_bytes_max)
+      on_this_thread.emplace();
     caf::anon_send(session_, std::move(batch));
   }
   if (wrong)

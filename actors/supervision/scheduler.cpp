@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <deque>
 #include <mutex>
+#include <optional>
 #include <pthread.h>
 #include <thread>
 #include <utility>
@@ -18,6 +19,9 @@ namespace {
 
 /// The actor that this thread runs, until the thread has taken on a job to run next.
 thread_local caf::scheduled_actor* unclaimed_run = nullptr;
+
+/// Set while this thread runs a job. It also gets the jobs that the actor causes with an anonymous send.
+thread_local caf::execution_unit* running_unit = nullptr;
 
 /// Whether this thread returns to the queue after the current handler. True at most once in a run.
 bool claims_next_job() {
@@ -63,6 +67,11 @@ public:
     return job;
   }
 
+  bool is_idle(std::size_t workers) {
+    const std::lock_guard lock{mutex_};
+    return jobs_.empty() && sleepers_.size() == workers;
+  }
+
   std::deque<caf::resumable*> take_all() {
     const std::lock_guard lock{mutex_};
     return std::exchange(jobs_, {});
@@ -75,6 +84,50 @@ private:
   std::size_t waking_ = 0; // workers that were woken and have not looked at the queue yet
 };
 
+void run_job(caf::resumable* job, caf::execution_unit& unit, job_queue& queue, std::size_t messages_max) {
+  if (job->subtype() == caf::resumable::scheduled_actor)
+    unclaimed_run = static_cast<caf::scheduled_actor*>(job);
+  running_unit = &unit;
+  const auto outcome = job->resume(&unit, messages_max);
+  running_unit = nullptr;
+  unclaimed_run = nullptr;
+  if (outcome == caf::resumable::resume_later)
+    queue.push(job, false); // the queue keeps its reference
+  else
+    intrusive_ptr_release(job);
+}
+
+/// A thread outside the pool, while it runs a reserved actor. It has other duties, so its work is bounded.
+class guest final : public caf::execution_unit {
+public:
+  guest(caf::actor_system& system, job_queue& queue, caf::resumable* first)
+      : execution_unit{&system}, queue_{queue}, next_{first} {}
+
+  void exec_later(caf::resumable* job) override {
+    if (actors_left_ > 0 && next_ == nullptr && claims_next_job())
+      next_ = job;
+    else
+      queue_.push(job, false);
+  }
+
+  void run() {
+    while (auto* job = std::exchange(next_, nullptr)) {
+      --actors_left_;
+      run_job(job, *this, queue_, messages_max);
+    }
+  }
+
+private:
+  static constexpr std::size_t messages_max = 2;
+
+  job_queue& queue_;
+  caf::resumable* next_;
+  int actors_left_ = 3; // a session, the registry of senders, and a sender
+};
+
+thread_local bool may_reserve = false;
+thread_local std::optional<guest> reserved;
+
 class worker final : public caf::execution_unit {
 public:
   worker(caf::actor_system& system, job_queue& queue, std::size_t messages_per_run)
@@ -86,16 +139,8 @@ public:
 private:
   void run(std::size_t messages_per_run) {
     ::pthread_setname_np(::pthread_self(), "signet.worker");
-    while (auto* job = queue_.pop(sleeper_)) {
-      if (job->subtype() == caf::resumable::scheduled_actor)
-        unclaimed_run = static_cast<caf::scheduled_actor*>(job);
-      const auto outcome = job->resume(this, messages_per_run);
-      unclaimed_run = nullptr;
-      if (outcome == caf::resumable::resume_later)
-        queue_.push(job, false); // the queue keeps its reference
-      else
-        intrusive_ptr_release(job);
-    }
+    while (auto* job = queue_.pop(sleeper_))
+      run_job(job, *this, queue_, messages_per_run);
   }
 
   job_queue& queue_;
@@ -107,7 +152,15 @@ class sleeping_scheduler final : public caf::scheduler::abstract_coordinator {
 public:
   using abstract_coordinator::abstract_coordinator;
 
-  void enqueue(caf::resumable* job) override { queue_.push(job, false); }
+  void enqueue(caf::resumable* job) override {
+    if (running_unit != nullptr && &running_unit->system() == &system())
+      running_unit->exec_later(job);
+    else if (may_reserve && !reserved && queue_.is_idle(num_workers()))
+      reserved.emplace(system(), queue_, job);
+    else
+      queue_.push(job, false);
+  }
+
   caf::actor_clock& clock() noexcept override { return clock_; }
 
   void start() override {
@@ -143,5 +196,15 @@ private:
 } // namespace
 
 caf::actor_system::module* make_scheduler(caf::actor_system& system) { return new sleeping_scheduler{system}; }
+
+reserve_ready_actor::reserve_ready_actor() { may_reserve = true; }
+reserve_ready_actor::~reserve_ready_actor() { may_reserve = false; }
+
+void run_reserved_actor() {
+  if (!reserved)
+    return;
+  reserved->run();
+  reserved.reset();
+}
 
 } // namespace signet

@@ -11,4 +11,16 @@ namespace signet {
 /// For actor_system_config::module_factories. The actor system owns the result.
 caf::actor_system::module* make_scheduler(caf::actor_system& system);
 
+/// While this object exists, an actor that this thread makes ready on an idle scheduler is reserved for this thread,
+/// which must call run_reserved_actor() before it next waits. That saves the wake-up of a worker.
+class reserve_ready_actor {
+public:
+  reserve_ready_actor();
+  ~reserve_ready_actor();
+  reserve_ready_actor(const reserve_ready_actor&) = delete;
+};
+
+/// Runs the actor that is reserved for this thread, and a few actors that it passes a message to.
+void run_reserved_actor();
+
 } // namespace signet
