@@ -93,6 +93,16 @@ bool is_step_awaited(const storage::read_txn& txn, const permalink& bot, const s
          party.awaited->number == step.wait;
 }
 
+/// Dropping the letter would tell a handler that can still be resumed that its step has failed.
+static std::string explain_unawaited_step(const storage::read_txn& txn, const permalink& bot,
+                                          const storage::dead_letter_row& letter) {
+  for (const auto number : storage::find_letters_of(txn, {bot, letter.user}))
+    if (const auto held = storage::find_invocation_of_letter(txn, bot, letter.user, number);
+        held && held->id == letter.cause.timer.step().invocation)
+      return "its handler has failed since; first retry or cancel letter " + std::to_string(number);
+  return "its handler no longer waits for the step; drop this letter";
+}
+
 caller_state find_caller_state(const storage::read_txn& txn, const permalink& bot,
                                const storage::dead_letter_found& letter) {
   const auto found = storage::find_letter_terms(txn, bot, letter.number);
@@ -110,7 +120,7 @@ std::optional<std::string> find_retry_error(const storage::environment& store, c
   if (kind == letter_kind::report || bots::is_rejection(letter.row.error))
     return letter.row.error;
   if (kind == letter_kind::step && !is_step_awaited(store.read(), bot, letter.row))
-    return "its handler no longer waits for the step; drop this letter";
+    return explain_unawaited_step(store.read(), bot, letter.row);
   if (letter.row.error == bots::killed_error && letter.row.cause.timer.is<timers::cancellation>())
     return "the kill has ended its wait; check what it has done, and drop this letter. A new request repeats its "
            "finished steps";

@@ -160,8 +160,10 @@ void workload::tend_letter(const environment& store, const dead_letter_found& le
       {},
       static_cast<std::uint64_t>(find_level(txn) >= level_of_outcomes ? retry_mode::forced : retry_mode::plain)};
   const auto drop = plan_drop(txn, identity().id(), letter.number);
-  if (letter.row.cause.timer.is<timers::step_attempt>())
-    return give_orders({find_retry_error(store, identity().id(), letter) ? drop : retry});
+  if (letter.row.cause.timer.is<timers::step_attempt>()) {
+    const auto advice = find_retry_error(store, identity().id(), letter);
+    return !advice || advice->contains("drop") ? give_orders({advice ? drop : retry}) : void();
+  }
   const auto& error = letter.row.error;
   const auto terms = find_letter_terms(txn, identity().id(), letter.number).value_or(letter_terms_row{}).terms;
   if (terms.what == letter_kind::report && is_erased(erasable_user) && error.find("eras") != std::string::npos)
