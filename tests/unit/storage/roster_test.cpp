@@ -37,6 +37,24 @@ struct roster_world : testing::view_world {
 
 BOOST_FIXTURE_TEST_SUITE(roster, roster_world)
 
+BOOST_AUTO_TEST_CASE(a_batch_to_one_recipient_writes_the_same_rows_whatever_its_size) {
+  for (std::uint32_t level = 2; level <= 5; ++level)
+    apply(level_raised_entry(level));
+  const auto count_writes = [&](std::size_t messages) {
+    std::size_t writes = 0;
+    env->on_write([&](table_ref, bytes_view) { ++writes; });
+    commit();
+    BOOST_TEST(send(batch(alice, bob.id(), messages)) == "accepted");
+    env->on_write({});
+    commit();
+    return writes;
+  };
+  count_writes(1);
+  const auto for_one = count_writes(1);
+  BOOST_TEST(for_one > 0U);
+  BOOST_TEST(count_writes(64) == for_one);
+}
+
 BOOST_AUTO_TEST_CASE(what_a_decision_has_overtaken_is_refused) {
   raise();
   decide({.what = change::admission, .rule = admission_rule::closed});
