@@ -141,6 +141,9 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
       return std::unexpected(here.error());
   }
 
+  if (auto free = prepare_gateway(settings); !free)
+    return std::unexpected(free.error());
+
   // 3. the actors; the last of them listens
   (void)process_picture();  // its start time
   s->gate = std::make_shared<admission>(admission_settings_from(settings));
@@ -220,8 +223,9 @@ void node::stop() {
   if (s.stopped || !s.system)
     return;
   s.stopped = true;
-  s.stopping = true;
   s.manager.stopping();
+  s.gateway.stop();
+  s.stopping = true;
   drain(s.running());
   s.admin.reset();
   s.replays.expire(never);  // they hold handles of actors, for which the actor system would wait

@@ -4,6 +4,7 @@
 #include "actors/admin/admin_server.hpp"
 #include "actors/admin/backup_schedule.hpp"
 #include "actors/admin/console_links.hpp"
+#include "actors/admin/gateway_process.hpp"
 #include "actors/admin/growth_watch.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/program_uploads.hpp"
@@ -75,6 +76,7 @@ struct node::state {
 
   service_manager manager = service_manager::from_environment();
   std::unique_ptr<admin_server> admin;
+  gateway_process gateway;
   std::atomic<bool> stopping{false}, gave_up{false};
   bool stopped = false;
 

@@ -124,6 +124,11 @@ child_specs node::state::jobs() {
     replays.expire(clock->steady());
     uploads.expire(clock->steady());
   });
+  if (!settings.gateway.all().empty())
+    out.push_back(supervision::periodic("gateway", {}, [this] {
+      gateway.poll(running());
+      return std::chrono::microseconds{250ms};
+    }));
   if (!settings.backup.location.empty())
     every_second("backups", [this] { backups.poll(running()); });
   if (storage::is_restore_unrecorded(store->store().read())) {

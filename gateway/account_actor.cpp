@@ -53,7 +53,7 @@ public:
       config_ = changed->config;
     if (const auto* read = std::get_if<read_result>(&what); read != nullptr && read->socket >= 0) {
       watched_socket_ = read->socket;
-      shared_.sockets.watch(watched_socket_, [post = post_] { post(input::inbox_readable{}); });
+      shared_.sessions->sockets.watch(watched_socket_, [post = post_] { post(input::inbox_readable{}); });
     }
     account_->handle(std::move(what));
   }
@@ -79,9 +79,8 @@ private:
     });
   }
 
-  void commit(std::vector<row_change> changes) override {
-    shared_.disk->write([changes = std::move(changes)](storage::write_txn& txn) { apply_changes(txn, changes); },
-                        [post = post_] { post(input::commit_finished{}); });
+  void commit(std::vector<row_change> changes, bool is_awaited) override {
+    commit_rows(*shared_.disk, std::move(changes), is_awaited, [post = post_] { post(input::commit_finished{}); });
   }
 
   void wake_at(deadline time) override {
@@ -103,7 +102,7 @@ private:
 
   void forget_socket() {
     if (watched_socket_ >= 0)
-      shared_.sockets.forget(std::exchange(watched_socket_, -1));
+      shared_.sessions->sockets.forget(std::exchange(watched_socket_, -1));
   }
 
   services& shared_;

@@ -1,6 +1,7 @@
 #include "gateway/backup_job.hpp"
 
 #include "gateway/accounts/backup_series.hpp"
+#include "gateway/store/state_backup.hpp"
 #include "messages/envelope/labels.hpp"
 
 #include <spdlog/spdlog.h>
@@ -50,7 +51,8 @@ std::chrono::microseconds backup_job::poll() {
 
 status backup_job::back_up(bool even_if_unchanged) {
   const auto own = home_.load_key();
-  const auto accounts = own.and_then([&](const signing_key&) { return gather_accounts(home_); });
+  const auto state = gather_state(disk_.read());
+  const auto accounts = own.and_then([&](const signing_key&) { return gather_accounts(home_, state); });
   if (!accounts)
     return std::unexpected(accounts.error());
   const auto contents = hash(label::backup, as_bytes(accounts->text));

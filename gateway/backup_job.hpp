@@ -8,6 +8,8 @@
 
 namespace signet::gateway {
 
+class store;
+
 struct backup_plan {
   std::string location{}; ///< empty: no backups are taken
   std::shared_ptr<const operator_key> key{};
@@ -16,9 +18,9 @@ struct backup_plan {
 
 class backup_job {
 public:
-  backup_job(gateway_home home, backup_plan plan, std::atomic<std::int64_t>& overdue_s,
+  backup_job(gateway_home home, backup_plan plan, const store& disk, std::atomic<std::int64_t>& overdue_s,
              const std::atomic<bool>& is_stopping)
-      : home_{std::move(home)}, plan_{std::move(plan)}, overdue_s_{overdue_s}, is_stopping_{is_stopping} {}
+      : home_{std::move(home)}, plan_{std::move(plan)}, disk_{disk}, overdue_s_{overdue_s}, is_stopping_{is_stopping} {}
 
   /// It blocks during a backup. Returns the pause before the next call.
   std::chrono::microseconds poll();
@@ -29,6 +31,7 @@ private:
 
   const gateway_home home_;
   const backup_plan plan_;
+  const store& disk_;
   std::atomic<std::int64_t>& overdue_s_;
   const std::atomic<bool>& is_stopping_;
   std::vector<std::filesystem::file_time_type> seen_times_;

@@ -16,7 +16,10 @@ constexpr std::chrono::seconds silence_max{12};
 cluster_watch::cluster_watch(services& shared, account_directory& accounts)
     : shared_{shared}, accounts_{accounts}, access_{shared.access}, erasures_{shared, accounts} {
   access_.options.patience = watch_timeout;
-  access_.options.client_id = "gateway-watch";
+  // The lease excludes a second replicated gateway, and an earlier holder must not be taken for one.
+  access_.options.client_id = shared.disk->is_replicated() ? "" : "gateway-watch";
+  access_.options.open_transport = nullptr;
+  access_.spreads_accounts = false;
   access_.options.schedule_login = nullptr; // it does not wait behind the accounts
 }
 
@@ -108,6 +111,8 @@ status cluster_watch::log_in_and_poll() {
     subscribed_generation_ = 0;
     next_erasure_check_ = {};
   }
+  if (std::exchange(has_new_members_, false)) // a login learns their addresses and keys
+    connection_->nodes.close();
   return connection_->nodes.run([this](client_core::client& node) { return poll(node); });
 }
 
@@ -118,8 +123,11 @@ status cluster_watch::poll(client_core::client& node) {
   const bool is_new = std::exchange(subscribed_generation_, generation) != generation;
   if (const auto config = account_->config(); config && is_new)
     connection_->announce_key(*config, node);
-  if (is_new)
+  if (is_new) {
     keys_.begin(accounts_.list());
+    next_probe_ = {};
+    members_.clear();
+  }
   const auto notice = (is_new ? node.subscribe({client_core::session_topic}) : node.poll()).and_then([&] {
     return node.next(in(is_new ? notice_delay : std::chrono::milliseconds{}), client_core::session_topic);
   });
@@ -133,9 +141,20 @@ status cluster_watch::probe(client_core::client& node) {
   if (in({}) < next_probe_)
     return {};
   next_probe_ = in(probe_period);
-  const auto answer = node.ask_json("readers", nlohmann::json::object());
+  const auto answer = node.ask_json("readers", {{"members", true}});
+  if (answer)
+    take_news(read_json<cluster_news>(answer->fields));
   const bool is_silent = !answer && (answer.error().code == ec::unknown_outcome || answer.error().code == ec::io);
   return is_silent ? std::unexpected(answer.error()) : status{};
+}
+
+void cluster_watch::take_news(const cluster_news& news) {
+  has_new_members_ = !members_.empty() && members_ != news.members;
+  members_ = news.members;
+  if (std::exchange(restored_ms_, news.restored_ms) == news.restored_ms || shared_.disk->is_replicated())
+    return;
+  for (const auto& each : accounts_.list())
+    each->post(input::cluster_restored{wall_ms{news.restored_ms}});
 }
 
 void cluster_watch::check_accounts() {

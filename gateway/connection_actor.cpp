@@ -108,10 +108,11 @@ private:
   bool has_ended_ = false;
 };
 
-caf::behavior run_connection(caf::stateful_actor<connection_state>* self, login_checker* logins, client_link_ptr link) {
+caf::behavior run_connection(caf::stateful_actor<connection_state>* self, login_checker* logins, const store* disk,
+                             client_link_ptr link) {
   supervision::guard(self);
   self->state.start(*logins, std::move(link));
-  return {[self](packets_arrived& arrived) { self->state.take(arrived); },
+  return {[self, disk](packets_arrived& arrived) { disk->is_current() ? self->state.take(arrived) : self->quit(); },
           [self](const packets_malformed& wrong) { self->state.refuse(wrong); },
           [self](const link_lost& lost) {
             self->state.end(mqtt::reason_code::unspecified_error, lost.why);
@@ -122,8 +123,8 @@ caf::behavior run_connection(caf::stateful_actor<connection_state>* self, login_
 
 } // namespace
 
-caf::actor spawn_connection(caf::actor_system& system, login_checker& logins, client_link_ptr link) {
-  return system.spawn(run_connection, &logins, std::move(link));
+caf::actor spawn_connection(caf::actor_system& system, login_checker& logins, const store& disk, client_link_ptr link) {
+  return system.spawn(run_connection, &logins, &disk, std::move(link));
 }
 
 } // namespace signet::gateway

@@ -11,6 +11,6 @@ namespace signet::gateway {
 /// Of CONNECT, with its will.
 inline constexpr std::size_t connect_bytes_max = 32 << 10;
 
-caf::actor spawn_connection(caf::actor_system& system, login_checker& logins, client_link_ptr link);
+caf::actor spawn_connection(caf::actor_system& system, login_checker& logins, const store& disk, client_link_ptr link);
 
 } // namespace signet::gateway

@@ -44,12 +44,17 @@ result<endpoint> find_listener(std::string_view scheme, const std::string& addre
   return at;
 }
 
+/// Paho sends the gateway's own address as its origin.
+std::vector<std::string> allowed_origins(const gateway_settings& from) {
+  auto out = from.origins;
+  if (!out.empty())
+    out.emplace_back(websocket::own_origin);
+  return out;
+}
+
 result<bridge_settings> bridge_settings_for(const gateway_settings& from) {
   bridge_settings out;
-  // Paho sends the gateway's own address as its origin.
-  auto origins = from.origins;
-  if (!origins.empty())
-    origins.emplace_back(websocket::own_origin);
+  const auto origins = allowed_origins(from);
   for (const auto& [kind, address] : {std::pair{channel_kind::tcp, from.mqtt},
                                       {channel_kind::tls, from.mqtts},
                                       {channel_kind::ws, from.ws},
@@ -84,14 +89,15 @@ result<bridge_settings> bridge_settings_for(const gateway_settings& from) {
 } // namespace
 
 struct running_gateway::state {
-  state(gateway_settings from, std::unique_ptr<store> disk)
-      : settings{std::move(from)}, shared{settings.access, std::move(disk)} {}
+  state(gateway_settings from, replicated_parts parts)
+      : settings{std::move(from)}, shared{settings.access, std::move(parts.sessions), std::move(parts.disk)} {}
   ~state();
   void start_actors();
   void start_backups();
   status load_certificate();
   status listen_for_http();
   status listen_for_mqtt();
+  status listen_for_forwarded();
 
   const gateway_settings settings;
   services shared;
@@ -109,10 +115,11 @@ struct running_gateway::state {
        }}};
   login_checker logins{accounts, shared.counts};
   cluster_watch cluster{shared, accounts};
-  readiness ready{shared, cluster};
+  node_watch nodes{shared};
+  readiness ready{shared, nodes, cluster};
   std::atomic<std::shared_ptr<const tls_context>> certificate;
   bridge_settings for_mqtt;
-  std::optional<bridge> mqtt;
+  std::optional<bridge> mqtt, forwarded;
   std::optional<http_server> http;
   std::vector<std::string> urls;
 };
@@ -134,14 +141,15 @@ void running_gateway::state::start_actors() {
   });
   caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(upkeep)});
   cluster.start();
+  nodes.start();
 }
 
 /// Last, because a copy of the gateway that cannot listen must not write the newest backup.
 void running_gateway::state::start_backups() {
   if (settings.backup.location.empty())
     return;
-  const auto job = std::make_shared<backup_job>(settings.access.home, settings.backup, shared.counts.backup_overdue_s,
-                                                shared.is_stopping);
+  const auto job = std::make_shared<backup_job>(settings.access.home, settings.backup, *shared.disk,
+                                                shared.counts.backup_overdue_s, shared.is_stopping);
   const auto backups = supervision::periodic("backups", {}, [job] { return job->poll(); });
   caf::anon_send(root, supervision::add_child{std::make_shared<const supervision::child_spec>(backups)});
 }
@@ -163,18 +171,30 @@ status running_gateway::state::listen_for_mqtt() {
   return bridge_settings_for(settings).and_then([&](bridge_settings made) {
     for_mqtt = std::move(made);
     auto started = mqtt.emplace(for_mqtt).start(
-        [this](client_link_ptr link) { return spawn_connection(system, logins, std::move(link)); });
+        [this](client_link_ptr link) { return spawn_connection(system, logins, *shared.disk, std::move(link)); });
     for (const auto& each : mqtt->listening())
       urls.push_back(url_of(scheme_of(each.kind), each.address, each.port));
     return started;
   });
 }
 
+/// Standbys have ended TLS, and accept_forwarded() names the client in a PROXY header.
+status running_gateway::state::listen_for_forwarded() {
+  if (!shared.disk->is_replicated())
+    return {};
+  auto inner = for_mqtt;
+  inner.listeners = {{channel_kind::tcp, "127.0.0.1", 0, {}, {}, {}},
+                     {channel_kind::ws, "127.0.0.1", 0, {}, {}, allowed_origins(settings)}};
+  inner.proxies = {parse_address_range("127.0.0.1").value()};
+  return forwarded.emplace(inner).start(
+      [this](client_link_ptr link) { return spawn_connection(system, logins, *shared.disk, std::move(link)); });
+}
+
 status running_gateway::state::listen_for_http() {
   const auto figures = [this] {
     const auto served = certificate.load();
-    return metrics_text(
-        shared, {mqtt->connections(), http->connections(), served ? std::optional{served->left_s()} : std::nullopt});
+    return metrics_text(shared, {mqtt->connections() + (forwarded ? forwarded->connections() : 0), http->connections(),
+                                 served ? std::optional{served->left_s()} : std::nullopt});
   };
   http.emplace([with = route_services{shared, accounts, logins, [this] { return ready.check(); }, figures}](
                    auto&&... request) { answer_request(with, request...); });
@@ -207,6 +227,7 @@ running_gateway::state::~state() {
   if (http)
     http->stop();
   cluster.stop();
+  nodes.stop();
   if (root) {
     const auto ended = std::make_shared<std::promise<void>>();
     const auto over = ended->get_future();
@@ -215,6 +236,7 @@ running_gateway::state::~state() {
     over.wait();
   }
   mqtt.reset();
+  forwarded.reset();
   system.await_all_actors_done();
   shared.webhooks.reset();
   shared.disk->flush();
@@ -223,27 +245,37 @@ running_gateway::state::~state() {
 running_gateway::running_gateway(std::unique_ptr<state> started) : state_{std::move(started)} {}
 running_gateway::~running_gateway() = default;
 
-result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings settings) {
+result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings settings,
+                                                                replicated_parts replicated) {
   for (const auto& url : settings.access.urls)
     if (const auto parsed = client_core::parse_node_url(url); !parsed)
       return std::unexpected(parsed.error());
   const auto& home = settings.access.home;
-  auto disk = std::make_unique<threaded_store>();
-  const auto opened = home.make_directories().and_then([&] { return disk->open(home.store()); });
-  if (!opened)
-    return std::unexpected(opened.error());
+  auto parts = std::move(replicated);
+  if (!parts.disk) {
+    parts = {std::make_shared<node_sessions>(settings.access, false), std::make_unique<threaded_store>()};
+    if (const auto opened = home.make_directories().and_then([&] { return parts.disk->open(home.store()); }); !opened)
+      return std::unexpected(opened.error());
+  }
   std::error_code left_over;
   std::filesystem::remove_all(home.spool(), left_over);
-  auto started = std::make_unique<state>(std::move(settings), std::move(disk));
+  auto started = std::make_unique<state>(std::move(settings), std::move(parts));
   return started->load_certificate()
       .transform([&] { started->start_actors(); })
       .and_then([&] { return started->listen_for_mqtt(); })
+      .and_then([&] { return started->listen_for_forwarded(); })
       .and_then([&] { return started->listen_for_http(); })
       .transform([&] { started->start_backups(); })
       .transform([&] { return std::unique_ptr<running_gateway>{new running_gateway{std::move(started)}}; });
 }
 
 std::vector<std::string> running_gateway::listening() const { return state_->urls; }
+
+result<descriptor> running_gateway::accept_forwarded(client_protocol protocol, const std::string& address) {
+  if (protocol == client_protocol::http)
+    return state_->http->adopt(address);
+  return connect_as_proxy(state_->forwarded->listening().at(protocol == client_protocol::mqtt ? 0 : 1).port, address);
+}
 
 void running_gateway::reload() {
   const auto loaded = state_->load_certificate().and_then([&] { return state_->mqtt->reload(state_->for_mqtt); });

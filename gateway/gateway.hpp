@@ -3,7 +3,9 @@
 // actors.
 
 #include "gateway/backup_job.hpp"
-#include "gateway/relay/node_access.hpp"
+#include "gateway/link/node_sessions.hpp"
+#include "gateway/replication/forwarding.hpp"
+#include "gateway/store/store.hpp"
 
 namespace signet::gateway {
 
@@ -16,10 +18,16 @@ struct gateway_settings {
   backup_plan backup{};
 };
 
+/// What a process that holds the lease of a replicated gateway has prepared.
+struct replicated_parts {
+  std::shared_ptr<node_sessions> sessions;
+  std::unique_ptr<store> disk;
+};
+
 class running_gateway {
 public:
   /// Call block_stop_signals() and start_logging() first. It starts also while no node can be reached.
-  static result<std::unique_ptr<running_gateway>> start(gateway_settings settings);
+  static result<std::unique_ptr<running_gateway>> start(gateway_settings settings, replicated_parts replicated = {});
   /// Waits up to 5 s for the messages in progress, and closes all connections.
   ~running_gateway();
 
@@ -27,6 +35,8 @@ public:
   std::vector<std::string> listening() const;
   /// Reads the certificate and its key again. After an error, which is logged, the earlier ones stay in use.
   void reload();
+  /// Only if it is replicated. Returns a socket that continues a client's connection to a standby. Any thread.
+  result<descriptor> accept_forwarded(client_protocol protocol, const std::string& address);
 
 private:
   struct state;

@@ -10,22 +10,7 @@ status readiness::check() {
     return fail(ec::unavailable, "the gateway is stopping");
   if (const auto space = shared_.disk->check_space(); !space)
     return fail(ec::unavailable, space.error().context);
-  if (!reaches_node())
-    return fail(ec::unavailable, "no node accepts a connection; check --node and the nodes");
-  return cluster_.check_quorum();
-}
-
-bool readiness::reaches_node() {
-  if (in({}) > valid_until_.load()) {
-    reaches_node_ = std::ranges::any_of(shared_.access.urls, [&](const std::string& url) {
-      const auto opened = client_core::parse_node_url(url).and_then([&](const client_core::node_url& node) {
-        return client_core::client_transport::connect(node, shared_.access.options.trust, in(std::chrono::seconds{1}));
-      });
-      return opened.has_value();
-    });
-    valid_until_ = in(std::chrono::seconds{1});
-  }
-  return reaches_node_;
+  return nodes_.check().and_then([&] { return cluster_.check_quorum(); });
 }
 
 std::string metrics_text(const services& shared, const listener_figures& listeners) {
@@ -57,6 +42,12 @@ std::string metrics_text(const services& shared, const listener_figures& listene
       counts.sessions_overflowed);
   add("duplicates_detected_total", "Times that another gateway with the same accounts was noticed",
       counts.duplicates_detected);
+  add("readers_expired_total", "Durable readers that were removed while messages may have been owed to them",
+      counts.readers_expired);
+  add("messages_unwanted_total", "Received messages that were discarded because no reader wanted them",
+      counts.messages_unwanted);
+  add("nodes_known", "Nodes that the gateway was given or has learned of", counts.nodes_known);
+  add("nodes_usable", "Those of them that have proved a trusted key at the last check", counts.nodes_usable);
   add("accounts", "Accounts", counts.accounts);
   add("accounts_missing", "Accounts that have data in the store and no usable file", counts.accounts_missing);
   add("damaged_rows", "Damaged rows that were read since the start",
@@ -66,7 +57,7 @@ std::string metrics_text(const services& shared, const listener_figures& listene
   add("accounts_stalled", "Accounts whose messages have been waiting for the cluster for more than 10 s",
       counts.accounts_stalled);
   add("messages_queued", "Messages that the cluster has not confirmed yet", counts.messages_queued);
-  add("messages_unacknowledged", "Received messages that no client has acknowledged yet",
+  add("messages_unacknowledged", "Received messages in memory that a reader has not acknowledged yet",
       counts.messages_unacknowledged);
   add("backup_overdue_seconds", "Time for which a scheduled backup has been failing", counts.backup_overdue_s);
   add("mqtt_connections", "Open MQTT connections", static_cast<std::int64_t>(listeners.mqtt_connections));

@@ -2,23 +2,22 @@
 // What /readyz and /metrics say.
 
 #include "gateway/cluster_watch.hpp"
+#include "gateway/node_watch.hpp"
 
 namespace signet::gateway {
 
-/// Thread-safe. It may block for a few seconds, and reuses its answer for one.
+/// Thread-safe. It may block for a few seconds.
 class readiness {
 public:
-  readiness(const services& shared, cluster_watch& cluster) : shared_{shared}, cluster_{cluster} {}
+  readiness(const services& shared, node_watch& nodes, cluster_watch& cluster)
+      : shared_{shared}, nodes_{nodes}, cluster_{cluster} {}
   /// unavailable: says why.
   status check();
 
 private:
-  bool reaches_node();
-
   const services& shared_;
+  node_watch& nodes_;
   cluster_watch& cluster_;
-  std::atomic<deadline> valid_until_{};
-  std::atomic<bool> reaches_node_{false};
 };
 
 struct listener_figures {

@@ -2,6 +2,7 @@
 // What actors say to each other, as plain structs. Noun-like or past: the verbs are the actors' members.
 // Large payloads are shared and immutable: handing one on costs a pointer.
 
+#include "messages/entries/gateway_update.hpp"
 #include "messages/entry_result.hpp"
 #include "messages/errors.hpp"
 #include "messages/ids.hpp"
@@ -28,6 +29,7 @@ struct submit_batch {
   permalink author;       ///< who proved to be on the other side; batches of others are refused
   public_key device;      ///< the key of that proof
   shared_bytes raw;       ///< serialised Batch as it arrived
+  gateway_fence fence{};  ///< of a replicated gateway
 };
 struct batch_answer {
   ec problem = ec::ok;    ///< the batch as a whole was refused: malformed, bad_signature, too_large, rate_limited…

@@ -93,7 +93,7 @@ signet_compile_together(actors bridge_gate founding growth_watch health judged_c
 signet_compile_together(actors metrics node_names seal_rules session_actors session_admission settings untimely)
 signet_compile_together(actors operator_desk session_attached)
 signet_compile_together(actors reporter session_cluster session_delivery renamed_keys)
-signet_compile_together(storage apply census erasure_cost erasure_list map_size pruning retention roster s3 seals tables times views watchers)
+signet_compile_together(storage apply census erasure_cost erasure_list gateway_state map_size pruning retention roster s3 seals tables times views watchers)
 signet_compile_together(storage bots event_log lmdb_environment)
 signet_compile_together(storage damage verify)
 signet_compile_together(storage encrypted_rows replica_store)

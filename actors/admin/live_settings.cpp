@@ -56,6 +56,11 @@ node_settings live_settings::now() const {
   return now_;
 }
 
+std::string live_settings::certificate_version() const {
+  const std::lock_guard lock{mutex_};
+  return certificate_served_;
+}
+
 result<node_settings> live_settings::read() const {
   return file_.empty() ? now_ : load_settings(file_, now_.name, signet_environment());
 }
@@ -69,6 +74,8 @@ void live_settings::apply_node_table(const node_settings& from) {
   std::ranges::find(now_.nodes, now_.name, &cluster_node::name)->link = link;
   take_settings(now_, from, [](const std::string& key) { return key.starts_with("nodes."); });
   peers_->set_table(now_.nodes);
+  if (std::exchange(now_.member_urls, from.member_urls) != from.member_urls)
+    (void)listeners_.reload(now_); // after an error, the next reload tells the clients
 }
 
 result<admin::settings::reloaded> live_settings::reload() {
@@ -86,6 +93,7 @@ result<admin::settings::reloaded> live_settings::reload() {
     return std::unexpected(taken.error());
   }
   const auto before = std::exchange(now_, std::move(next));
+  certificate_served_ = version_of(now_.listen);
   apply_node_table(*written);
   const auto changed = keys_that_differ(before, now_);
   auto need_restart = keys_that_differ(now_, *written);
@@ -111,6 +119,7 @@ void live_settings::follow_files() {
   const bool moves = std::exchange(certificate_seen_, version) != version;
   if (!std::exchange(is_certificate_pending_, moves) || moves)
     return;
+  certificate_served_ = version;
   if (const auto taken = listeners_.reload(now_))
     spdlog::info("certificate_renewed file={}", now_.listen.certificate);
   else

@@ -21,6 +21,8 @@ public:
   live_settings(node_settings settings, std::filesystem::path file, client_listeners& listeners, peering* peers);
 
   node_settings now() const;
+  /// It changes when the node has read other certificate files.
+  std::string certificate_version() const;
   const std::filesystem::path& file() const { return file_; }
   /// Says in the log what has come of it, too.
   result<admin::settings::reloaded> reload();
@@ -36,7 +38,7 @@ private:
   peering* const peers_;
   mutable std::mutex mutex_;
   node_settings now_;
-  std::string file_seen_, certificate_seen_;
+  std::string file_seen_, certificate_seen_, certificate_served_;
   bool is_certificate_pending_ = false; // it has changed, and is not served yet
 };
 

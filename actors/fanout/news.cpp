@@ -48,6 +48,10 @@ struct news_reader {
       add_identity(what.identity);
     add_session(kind::opened, what.key, value(index));
   }
+  void operator()(const std::vector<opened_content>& what) const {
+    for (const auto& each : what)
+      (*this)(each);
+  }
   void operator()(const std::vector<session_closing>& what) const {
     for (const auto& each : what)
       add_session(kind::closed, each.key, each.epoch, each.reason);

@@ -35,6 +35,8 @@ bridge_settings bridge_settings_from(const node_settings& settings) {
   add_listener(out.listeners, channel_kind::tls, settings.listen.mqtts, settings.listen);
   add_listener(out.listeners, channel_kind::ws, settings.listen.ws, settings.listen);
   add_listener(out.listeners, channel_kind::wss, settings.listen.wss, settings.listen);
+  if (!settings.gateway.all().empty())
+    add_listener(out.listeners, channel_kind::tcp, "127.0.0.1:0", settings.listen);
   for (const auto& each : settings.listen.proxies)
     if (const auto range = parse_address_range(each))
       out.proxies.push_back(*range);
@@ -90,8 +92,8 @@ caf::actor client_listeners::open(caf::actor_system& system, const node_settings
       throw std::runtime_error(render(opened.error()));
     restoring = false;
     if (joining.exchange(false))
-      for (const auto& each : made->listening())
-        spdlog::info("joined listening={}://{}:{}", scheme_of(each.kind), each.address, each.port);
+      for (const auto& [url, port] : listening())
+        spdlog::info("joined listening={}", url);
     return made;
   };
   // An address that cannot be bound must fail the start, also if the listeners open later.
@@ -110,6 +112,7 @@ caf::actor client_listeners::open(caf::actor_system& system, const node_settings
 
 void client_listeners::take(const node_settings& settings, session_services services) {
   how_ = bridge_settings_from(settings);
+  has_gateway_ = !settings.gateway.all().empty();
   how_.downloads = [files = services.files](bytes_view request) { return answer_download(files, request); };
   services.settings = session_settings_from(settings);
   services.gate->set_limits(admission_settings_from(settings));
@@ -151,6 +154,18 @@ std::shared_ptr<bridge> client_listeners::standing() const {
 }
 
 std::vector<std::pair<std::string, std::uint16_t>> client_listeners::listening() const {
+  auto out = all_listening();
+  if (has_gateway_ && !out.empty())
+    out.pop_back();
+  return out;
+}
+
+std::string client_listeners::gateway_url() const {
+  const auto all = all_listening();
+  return has_gateway_ && !all.empty() ? all.back().first : std::string{};
+}
+
+std::vector<std::pair<std::string, std::uint16_t>> client_listeners::all_listening() const {
   std::vector<std::pair<std::string, std::uint16_t>> out;
   if (const auto open_bridge = standing())
     for (const auto& at : open_bridge->listening()) {

@@ -27,11 +27,14 @@ public:
   std::shared_ptr<bridge> standing() const;
   /// URL and port of each listener.
   std::vector<std::pair<std::string, std::uint16_t>> listening() const;
+  /// Of one more listener, on loopback, for the gateway of this node. Empty: it is not open.
+  std::string gateway_url() const;
 
   std::atomic<bool> joining{false}, restoring{false}; ///< until it has been opened
 
 private:
   void take(const node_settings& settings, session_services services);
+  std::vector<std::pair<std::string, std::uint16_t>> all_listening() const;
   void tell_first(const status& opened);
 
   mutable std::mutex mutex_;
@@ -41,6 +44,7 @@ private:
   std::promise<status> first_;
   std::future<status> first_known_ = first_.get_future();
   bool first_told_ = false;
+  std::atomic<bool> has_gateway_{false};
 };
 
 } // namespace signet

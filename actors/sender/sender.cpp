@@ -142,10 +142,14 @@ caf::result<batch_answer> sender_state::submit(const submit_batch& request) {
   // for each batch; who waits at the other end, the session, has one of its own.
   // What may stand in the log already may use the reserve of the disk: its author needs an answer.
   self_->request(services_.replica, caf::infinite,
-                 propose_entry{share(batch_entry(*request.raw)), verdict.maybe, true, proven})
+                 propose_entry{share(batch_entry(*request.raw, request.fence)), verdict.maybe, true, proven})
     .then(
       [this, promise, ticket = verdict.ticket, root, proven,
        links = std::move(links)](const entry_result& done) mutable {
+        if (done.code == ec::taken_over) {
+          gate_->settled(ticket, {});
+          return void(promise.deliver(to_caf({ec::unknown_outcome, "the save of its gateway does not precede it"})));
+        }
         const bool early = gate_->came_too_early(ticket, done.outcomes);
         gate_->settled(ticket, done.outcomes);
         if (early)

@@ -88,6 +88,7 @@ private:
   void log_in(mqtt::auth challenge);
   void log_in(proven who);
   void log_in(const disproved& why);
+  void welcome_gateway(const public_key& key);
   void no_verifier();
   void refuse(mqtt::reason_code code);
   void refuse_login(std::string_view why);

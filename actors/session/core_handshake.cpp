@@ -1,6 +1,7 @@
 // Before the client is attached: CONNECT, the proof, the entry that opens the session, the old connection.
 
 #include "actors/session/core.hpp"
+#include "messages/mqtt/gateway_frames.hpp"
 #include "actors/session/invitation_rules.hpp"
 #include "actors/delivery/unwritten.hpp"
 
@@ -29,7 +30,8 @@ void session_core::refuse(reason_code code) {
 }
 
 void session_core::log_in(const disproved& why) {
-  put(out::report{why.kind, why.subject, why.object, why.detail});
+  if (why.detail != unauthorized_gateway)
+    put(out::report{why.kind, why.subject, why.object, why.detail});
   if (why.rate_limited)
     return refuse(reason_code::connection_rate_exceeded);
   if (!why.blameless)
@@ -102,7 +104,20 @@ void session_core::take_proof(mqtt::auth& packet) {
   refuse(reason_code::protocol_error);
 }
 
+void session_core::welcome_gateway(const public_key& key) {
+  around_.gate.authenticated();
+  put(out::allow{link_state::attached, gateway_packet_bytes_max});
+  mqtt::connack welcome;
+  login_.vouch_for_others(welcome, facts_.packet_bytes_max, means());
+  send(std::move(welcome));
+  put(out::give_credit{std::exchange(credit_held_, 0)});
+  put(out::serve_gateway{key});
+  phase_ = phase::closed;
+}
+
 void session_core::log_in(proven who) {
+  if (who.is_gateway())
+    return welcome_gateway(who.key.device);
   key_ = who.key;
   expires_ = who.expires;
   phase_ = phase::opening;

@@ -1,5 +1,5 @@
 #pragma once
-// What all sessions of a node have under way, and have done; for status alone, nothing decides by it. Any thread.
+// What all sessions of a node have under way, and have done; for status. Any thread.
 
 #include <atomic>
 #include <cstdint>
@@ -12,6 +12,7 @@ struct session_counts {
   std::atomic<std::uint64_t> batches_waiting{0};  ///< handed to a sender, not answered yet
   std::atomic<std::uint64_t> delivered{0};        ///< messages that left for a client; again after a reconnect: counted again
   std::atomic<std::uint64_t> unacknowledged{0};   ///< publishes to clients that wait for a PUBACK
+  std::atomic<bool> is_stale{false};              ///< the node has been without a majority for a while
 };
 
 /// One session's part of it. What it has under way ends with it.

@@ -76,6 +76,9 @@ void session_login::vouch_for_others(mqtt::connack& in, std::size_t packet_bytes
   for (const auto& each : vouchers(with))
     if (each.by == with.context.node_key.public_half() && (size += part_bytes_max) <= packet_bytes_max)
       in.props.add_user(std::string{voucher_property}, to_text(each));
+  for (const auto& url : known_nodes_ ? std::span{with.context.settings.member_urls} : std::span<const std::string>{})
+    if ((size += url.size() + member_property.size() + 5) <= packet_bytes_max)
+      in.props.add_user(std::string{member_property}, url);
   known_nodes_.reset();
 }
 

@@ -46,6 +46,11 @@ struct verification_done {
   signature_findings found;
 };
 
+/// SESSION → the session of its GATEWAY: write this login together with others. The answer is an entry_result.
+struct login_asked {
+  session_opening opening;
+};
+
 /// SESSION → PROVER: this client wants a proof. Who asks gives up at `until`; what comes to its turn later is dropped.
 struct proof_asked {
   permalink who;
@@ -137,6 +142,7 @@ SIGNET_SESSION_MESSAGE(proof_found)
 SIGNET_SESSION_MESSAGE(picture_asked)
 SIGNET_SESSION_MESSAGE(node_picture)
 SIGNET_SESSION_MESSAGE(service_reply)
+SIGNET_SESSION_MESSAGE(login_asked)
 CAF_END_TYPE_ID_BLOCK(signet_sessions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::close_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::yield_asked)
@@ -156,6 +162,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::proof_found)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::picture_asked)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::node_picture)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::service_reply)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(signet::login_asked)
 
 namespace signet {
 

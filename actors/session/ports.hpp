@@ -174,6 +174,8 @@ struct ask_inbox {};
 struct leave_inbox {};
 struct move_cursor { cursor_moved to; };
 struct report { security_kind kind{}; bytes subject, object; std::string_view detail; };
+/// The core has finished, and the connection continues as the session of this gateway.
+struct serve_gateway { public_key key; };
 /// Answer to yield; the connection is being closed.
 struct hand_over { std::optional<parked_state> state; };
 /// The session of this epoch is over for this connection.
@@ -182,7 +184,8 @@ struct leave { std::string_view reason; std::uint32_t park_s = 0; parked_state s
 using session_output = std::variant<out::allow, out::limit_output, out::send, out::give_credit, out::close_link,
                                     out::verify, out::open_session, out::renew_session, out::publish_identity, out::find_proof,
                                     out::ask_picture, out::submit, out::attach, out::follow, out::ask_inbox, out::leave_inbox,
-                                    out::erase, out::service_request, out::move_cursor, out::report, out::hand_over, out::leave>;
+                                    out::erase, out::service_request, out::move_cursor, out::report, out::hand_over, out::leave,
+                                    out::serve_gateway>;
 using session_outputs = std::vector<session_output>;
 
 } // namespace signet

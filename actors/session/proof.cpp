@@ -100,6 +100,11 @@ proof_attempt::next proof_attempt::judge(by_login& it, const signature_findings&
   const auto standing = with.reads.find_key(device);
   if (!it.given)
     return refuse("malformed");
+  if (found.holds && who.is_zero()) {
+    if (!with.reads.is_authorized_gateway(device))
+      return refuse_blameless(unauthorized_gateway, who, device);
+    return proven{{who, device, it.transcript.client_id}, {}, {}, {}};
+  }
   if (auto refused = judge_key(found.holds, standing, who, device, !it.given->identity.empty()))
     return std::move(*refused);
   proven out;

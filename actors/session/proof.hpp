@@ -27,6 +27,8 @@ struct proven {
   token_claim token;
   bytes identity;      ///< of a first-time client, opened and found to hold the key
   digest invitation{};  ///< that it has shown
+  /// The key is that of an authorized gateway, which has no identity.
+  bool is_gateway() const { return key.identity.is_zero(); }
 };
 
 /// Why not, for the operator; the client is told one thing only.
@@ -39,6 +41,8 @@ struct disproved {
   bool blameless = false;    ///< nobody guesses here, so it does not count against others at its address
 };
 
+/// A gateway asks whether it is authorized by trying to log in, so this refusal is no security event.
+inline constexpr std::string_view unauthorized_gateway = "unauthorized_gateway";
 using proof_verdict = std::expected<proven, disproved>;
 
 /// What both sides of a connection know.

@@ -6,6 +6,7 @@
 #include "storage/retention/restores.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/readers.hpp"
+#include "storage/views/vouchers.hpp"
 
 namespace signet {
 namespace {
@@ -85,6 +86,17 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
   return out;
 }
 
+/// It changes when a new login would learn other members or keys.
+digest members_digest(const storage::read_txn& txn, const session_services& services) {
+  bytes all;
+  for (const auto& each : storage::read_vouchers(txn, services.clock->wall()))
+    if (each.by == services.node_key->public_half())
+      append(all, each.key.view());
+  for (const auto& url : services.settings.member_urls)
+    append(all, as_bytes(url));
+  return hash(label::state, all);
+}
+
 void announce_key(request_context& context, const client_request& request) {
   const auto record = parse_reader(request.octets("publish", reader_record::size));
   if (!record || record->who != request.who)
@@ -107,8 +119,13 @@ void handle_readers_request(request_context& context, const client_request& requ
     return announce_key(context, request);
   const auto cost =
       1 + 4 * request.people("people").size() + request.people("lanes").size() + (request.has("erased") ? 4 : 0);
-  if (context.admit(context.lookups, request, cost))
-    request.answer(show_readers(context.services.disk->read(), request, context.services.clock->wall()));
+  if (!context.admit(context.lookups, request, cost))
+    return;
+  const auto txn = context.services.disk->read();
+  auto answer = show_readers(txn, request, context.services.clock->wall());
+  if (request.has("members"))
+    answer["members"] = members_digest(txn, context.services).hex();
+  request.answer(std::move(answer));
 }
 
 } // namespace signet

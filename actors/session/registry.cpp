@@ -515,6 +515,7 @@ void registry_state::lead(const leadership& to) {
 // Elections pass; who has had no majority for longer than writes wait for one tells its clients.
 void registry_state::tell_staleness() {
   const bool stale = !leads_.majority && now() >= majority_lost_ + services_.settings.no_quorum_ms;
+  services_.counts->is_stale = stale;
   if (std::exchange(stale_, stale) == stale)
     return;
   for (const auto& [epoch, session] : by_epoch_)

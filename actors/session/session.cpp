@@ -4,10 +4,12 @@
 #include "actors/session/request_dispatcher.hpp"
 #include "actors/sender/sender.hpp"
 #include "actors/session/core.hpp"
+#include "actors/session/gateway_session.hpp"
 #include "actors/session/stored_reads.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/envelope/keys.hpp"
 #include "storage/lmdb/environment.hpp"
+#include "storage/views/level.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
@@ -112,6 +114,8 @@ private:
   void act(out::report& what);
   void act(out::hand_over& what);
   void act(out::leave& what);
+  void act(out::serve_gateway& what) { gateway_.emplace(self_, services_, link_, what.key); }
+  void open_alone(const session_opening& opening);
 
   template <class Answer>
   void propose(propose_entry what, Answer answer);
@@ -121,6 +125,8 @@ private:
   caf::event_based_actor* self_;
   session_services_ptr services_;
   client_link_ptr link_;
+  std::shared_ptr<gateway_channel> channel_;  // link_, if a gateway's session carries it
+  std::optional<gateway_session> gateway_;
   std::optional<stored_reads> reads_;
   std::unique_ptr<gate_ticket> gate_;
   std::optional<session_core> core_;
@@ -154,6 +160,11 @@ bool session_state::start(session_services_ptr services, client_link_ptr link) {
                                                          "connections", source});
     link_->close();
     return false;
+  }
+  channel_ = std::dynamic_pointer_cast<gateway_channel>(link_);
+  if (channel_) {  // its gateway has logged in, and may open thousands at once
+    ticket->authenticated();
+    ticket->note_gateway_proof(channel_->gateway_key, true);
   }
   reads_.emplace(*services_->disk, services_->doubted_time, services_->beside_log.get());
   gate_ = std::make_unique<gate_ticket>(*services_->gate, std::move(ticket));
@@ -230,6 +241,8 @@ void session_state::settle() {
   share_->now(submitted_.size(), core_->unacknowledged(), core_->delivered());
   if (!core_->finished())
     return arm();
+  if (gateway_)
+    return self_->become(gateway_->make_behavior());
   if (following_)
     self_->send(services_->fanout, leave_atom_v, *following_, me());
   self_->quit();
@@ -280,9 +293,25 @@ void session_state::act(out::verify& what) {
 
 void session_state::act(out::open_session& what) {
   ask_others(what.opening.key);  // they answer while the opening is committed
+  const auto gateway = channel_ ? caf::actor_cast<caf::actor>(channel_->gateway) : caf::actor{};
+  reads_->release();
+  if (!gateway || !what.opening.identity.empty() || value(what.opening.token.issued) != 0 ||
+      storage::find_level(services_->disk->read()) < storage::level_of_gateway_state)
+    return open_alone(what.opening);
+  self_->request(gateway, caf::infinite, login_asked{what.opening})
+    .then([this, opening = what.opening](const entry_result& applied) {
+            applied.code == ec::ok ? step(in::opening_answered{{ec::ok, applied}}) : open_alone(opening);
+          },
+          [this, opening = what.opening](const caf::error& why) {
+            const auto problem = from_caf(why);
+            may_use_reserve(problem) ? open_alone(opening) : step(in::opening_answered{{problem.code, {}}});
+          });
+}
+
+void session_state::open_alone(const session_opening& opening) {
   // Who is known may log in while the disk is nearly full: reading and acknowledging go on then. Newcomers wait.
-  const bool known = what.opening.identity.empty();
-  propose({share(session_opened_entry(what.opening)), known}, [this, known, opening = what.opening](entry_outcome outcome) {
+  const bool known = opening.identity.empty();
+  propose({share(session_opened_entry(opening)), known}, [this, known, opening](entry_outcome outcome) {
     if (known && outcome.no_room)
       outcome = {ec::ok, services_->beside_log->open(opening, now().wall)};
     step(in::opening_answered{std::move(outcome)});
@@ -347,6 +376,8 @@ void session_state::act(out::ask_picture&) {
 void session_state::act(out::submit& what) {
   const auto slot = what.slot;
   const auto attempt = what.attempt;
+  if (channel_)
+    what.batch.fence = channel_->fence();
   submitted_.push_back({now().steady + services_->settings.batch_timeout_ms, slot, attempt});
   // No timeout of CAF's: each would wake its clock thread. What is not answered in time is given up by give_up_late().
   self_->request(services_->senders, caf::infinite, std::move(what.batch))

@@ -12,6 +12,7 @@ session_settings session_settings_from(const node_settings& settings) {
   const auto u32 = [](std::int64_t x) {
     return static_cast<std::uint32_t>(std::clamp<std::int64_t>(x, 0, 0xFFFFFFFF));
   };
+  out.member_urls = settings.member_urls;
   const auto& life = settings.sessions;
   out.reusable_tokens = life.reusable_tokens;
   out.token_s_max = u32(life.token_s);

@@ -22,6 +22,7 @@ struct session_settings {
   std::uint32_t token_s_max = 300;
   std::uint32_t reusable_token_s_max = 12 * 3'600;
 
+  std::vector<std::string> member_urls;        ///< at which clients reach the nodes
   // lives
   std::uint32_t absolute_s = 12 * 3'600;       ///< of a proof; at its end the connection is closed unless renewed
   std::uint32_t idle_s = 3'600;                ///< a session that nobody is attached to is closed after that

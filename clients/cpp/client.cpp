@@ -32,13 +32,34 @@ mqtt::limits limits_of(const client_options& options) {
   return out;
 }
 
-/// The keys for which this node vouches here.
-std::vector<public_key> vouched_by(const pinned_node& node, const mqtt::properties& props) {
+/// The keys for which one of these nodes vouches here.
+std::vector<public_key> vouched_by(std::span<const pinned_node> nodes, const mqtt::properties& props) {
   std::vector<public_key> out;
+  for (const auto& each : props) {
+    const auto* pair = std::get_if<mqtt::text_pair>(&each.value);
+    const auto said = pair && pair->first == voucher_property ? parse_voucher(pair->second) : std::nullopt;
+    const auto by = said ? std::ranges::find(nodes, said->by, &pinned_node::node_key) : nodes.end();
+    if (by != nodes.end() && verify(*said, by->cluster, local_time()))
+      out.push_back(said->key);
+  }
+  return out;
+}
+
+/// The nodes of this cluster whose keys the home knows, beginning with `first`.
+std::vector<pinned_node> known_nodes(const home& where, const pinned_node& first) {
+  constexpr std::size_t nodes_max = 64;
+  std::vector out{first};
+  for (const auto& each : where.pins())
+    if (each.cluster == first.cluster && out.size() < nodes_max && !std::ranges::contains(out, each.node_key, &pinned_node::node_key))
+      out.push_back(each);
+  return out;
+}
+
+std::vector<std::string> member_urls_in(const mqtt::properties& props) {
+  std::vector<std::string> out;
   for (const auto& each : props)
-    if (const auto* pair = std::get_if<mqtt::text_pair>(&each.value); pair && pair->first == voucher_property)
-      if (const auto said = parse_voucher(pair->second); said && said->by == node.node_key && verify(*said, node.cluster, local_time()))
-        out.push_back(said->key);
+    if (const auto* pair = std::get_if<mqtt::text_pair>(&each.value); pair && pair->first == member_property && parse_node_url(pair->second))
+      out.push_back(pair->second);
   return out;
 }
 
@@ -172,7 +193,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   me.transport_ = std::move(*transport);
 
   login_transcript transcript;
-  transcript.hello.who = who.who();
+  transcript.hello.who = who.versions.empty() ? permalink{} : who.who();  // a gateway has no identity
   transcript.hello.device_key = me.device_;
   transcript.hello.client_nonce = random_id<login_nonce>(system_random());
   transcript.hello.channel.transport = static_cast<login_channel::kind>(url->scheme);
@@ -191,9 +212,14 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_method, std::string(login_method))
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
   const auto known = where.find_pin(options.url);
-  hello.props.add_user(std::string(known_nodes_property), known ? known->node_key.hex() : "none");
+  const auto trusted = known ? known_nodes(where, *known) : std::vector<pinned_node>{};
+  std::string trusted_keys;
+  for (const auto& each : trusted)
+    trusted_keys += (trusted_keys.empty() ? "" : ",") + each.node_key.hex();
+  hello.props.add_user(std::string(known_nodes_property), known ? trusted_keys : "none");
   hello.props.add_user("pulse", "1");
-  if (options.gateway_key)
+  const bool proves_gateway = options.gateway_key && !me.transport_->is_shared();
+  if (proves_gateway)
     hello.props.add_user(std::string(gateway_property), options.gateway_key->public_half().hex());
   if (auto sent = me.send(hello); !sent)
     return std::unexpected(sent.error());
@@ -247,8 +273,9 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     return fail(ec::configuration, "the node at " + options.url + " belongs to cluster " + challenge->cluster.hex() + ", not to " + options.cluster->hex());
   me.node_ = {challenge->cluster, challenge->node_key};
   // A node that we do not know yet is remembered when it has let us in, not when it has a key.
-  const bool vouched = known && known->cluster == me.node_.cluster &&
-                       std::ranges::count(vouched_by(*known, std::get<mqtt::auth>(*first).props), me.node_.node_key) > 0;
+  const bool vouched = known && known->cluster == me.node_.cluster && known->node_key != me.node_.node_key &&
+                       (std::ranges::contains(trusted, me.node_.node_key, &pinned_node::node_key) ||
+                        std::ranges::contains(vouched_by(trusted, std::get<mqtt::auth>(*first).props), me.node_.node_key));
   if (probe_only || known)
     if (auto pinned = where.pin(options.url, me.node_, vouched); !pinned)
       return std::unexpected(pinned.error());
@@ -266,7 +293,7 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::authentication_data, encode(proof));
   if (hand_in && !options.invitation.empty())
     answer.props.add_user(std::string(invitation_property), options.invitation);
-  if (options.gateway_key)
+  if (proves_gateway)
     answer.props.add_user(std::string(gateway_property), options.gateway_key->sign(label::login_client, transcript.encoded()).hex());
   if (auto sent = me.send(answer); !sent)
     return std::unexpected(sent.error());
@@ -280,8 +307,12 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   me.publishes_max_ = said->props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX);
   if (auto pinned = known ? status{} : where.pin(options.url, me.node_); !pinned)
     return std::unexpected(pinned.error());
-  for (const auto& other : vouched_by(me.node_, said->props))
-    (void)where.pin("vouched:" + other.hex(), {me.node_.cluster, other});  // for their seals
+  // A node behind a gateway's session has told this in that session's login.
+  if (!me.transport_->is_shared()) {
+    for (const auto& other : vouched_by({&me.node_, 1}, said->props))
+      (void)where.pin("vouched:" + other.hex(), {me.node_.cluster, other});  // for their seals, and for the time when this node is gone
+    (void)where.note_members(me.node_, member_urls_in(said->props));
+  }
   return out;
 }
 
@@ -344,6 +375,16 @@ result<pinned_node> client::probe(const home& where, const own_identity& who, co
   if (!out)
     return std::unexpected(out.error());
   return (*out)->node_;
+}
+
+result<std::unique_ptr<client_transport>> client::connect_gateway(const home& where, const client_options& options) {
+  return open(where, {"gateway", {}, {}}, options, *options.gateway_key, false, false).transform([](std::unique_ptr<client> node) {
+    return std::move(node->transport_);
+  });
+}
+
+status client::probe_as_gateway(const home& where, const client_options& options) {
+  return open(where, {"gateway", {}, {}}, options, *options.gateway_key, false, true).transform([](const auto&) {});
 }
 
 mqtt::packet_id client::next_packet_id() {

@@ -29,6 +29,9 @@ struct client_options {
   std::shared_ptr<const signing_key> gateway_key{};  ///< is proved in each login, for the budget of an authorized gateway
   /// Lets a program with many identities decide when a failover_connection logs in. Null: at once.
   std::function<login_result(const std::string& url, const std::function<login_result()>& log_in)> schedule_login{};
+  bool follows_members = true;                 ///< a failover_connection also uses the nodes that it has learned of
+  /// Is called before a new key of this identity is published, which happens only if it succeeds. It may be null.
+  std::function<status(const own_identity&)> secure_keys{};
   /// Null: client_transport::connect.
   std::function<result<std::unique_ptr<client_transport>>(const node_url&)> open_transport{};
 };
@@ -54,6 +57,13 @@ public:
   static result<std::unique_ptr<client>> connect(const home& where, const own_identity& who, const client_options& options);
   /// Asks who the node is, without logging in, and pins it.
   static result<pinned_node> probe(const home& where, const own_identity& who, const client_options& options);
+
+  /// Logs in with `options.gateway_key`, and returns the connection, on which the gateway's own session continues.
+  static result<std::unique_ptr<client_transport>> connect_gateway(const home& where, const client_options& options);
+  /// As probe(), for a gateway.
+  static status probe_as_gateway(const home& where, const client_options& options);
+  /// See client_options::secure_keys.
+  status secure_keys(const own_identity& who) const { return options_.secure_keys ? options_.secure_keys(who) : status{}; }
 
   /// QoS 1.
   status subscribe(const std::vector<std::string>& topics);

@@ -79,6 +79,14 @@ result<encryption_key> current_encryption_key(const own_identity& who, const clu
   return make_encryption_key(who, cluster, files, now);
 }
 
+status publish_record(const own_identity& who, client& node, const reader_record& record) {
+  return node.secure_keys(who)
+      .and_then([&] {
+        return node.ask_json("readers", {{"publish", to_base64url(encode(record))}});
+      })
+      .transform([](const auto&) {});
+}
+
 /// `avoids_new_key`: a device without an announced key asks for plaintext, and one with a key keeps it.
 status announce(const home& where, const own_identity& who, client& node, bool avoids_new_key) {
   const auto& cluster = node.node().cluster;
@@ -104,8 +112,8 @@ status announce(const home& where, const own_identity& who, client& node, bool a
     record = signed_by(*device, cluster,
                        {who.who(), device->public_half(), step, time, reads ? reader_record::reads_boxes : 0, *key});
   if (std::ranges::count(found->shown, record) == 0)
-    if (const auto published = node.ask_json("readers", {{"publish", to_base64url(encode(record))}}); !published)
-      return std::unexpected(published.error());
+    if (auto published = publish_record(who, node, record); !published)
+      return published;
   for (const auto& [made, file] : files)
     if (made != files.rbegin()->first)
       note_key_end(file, {value(local_time()), found->cluster_time_ms});

@@ -19,9 +19,23 @@ bool is_exclusion(const error& problem) { return problem.code == ec::banned || p
 
 } // namespace
 
+std::vector<std::string> with_members(const home& where, std::vector<std::string> urls,
+                                      std::optional<cluster_id> cluster) {
+  for (const auto& url : urls)
+    if (const auto pinned = cluster ? std::nullopt : where.find_pin(url))
+      cluster = pinned->cluster;
+  // A client that was told to use TLS must not be led to a listener without it.
+  const auto scheme = urls.front().substr(0, urls.front().find(':') + 1);
+  for (auto& each : cluster ? where.member_urls(*cluster) : std::vector<std::string>{})
+    if (each.starts_with(scheme) && !std::ranges::contains(urls, each))
+      urls.push_back(std::move(each));
+  return urls;
+}
+
 failover_connection::failover_connection(const home& where, const own_identity& who, std::vector<std::string> urls,
                                          client_options options, warning_handler warn)
-    : where_{where}, who_{who}, urls_{std::move(urls)}, options_{std::move(options)}, warn_{std::move(warn)} {
+    : where_{where}, who_{who},
+      given_urls_{std::move(urls)}, urls_{given_urls_}, options_{std::move(options)}, warn_{std::move(warn)} {
   // Lanes and the read history belong to one cluster, so a failover must not leave it.
   for (const auto& url : urls_)
     if (const auto pinned = options_.cluster ? std::nullopt : where_.find_pin(url))
@@ -34,6 +48,9 @@ failover_connection::~failover_connection() {
 }
 
 result<std::unique_ptr<client>> failover_connection::connect_any() {
+  if (options_.follows_members)
+    urls_ = with_members(where_, given_urls_, options_.cluster);
+  preferred_ %= urls_.size();
   error problem;
   std::vector<std::string> skipped;
   for (std::size_t tried = 0; tried < urls_.size(); ++tried, preferred_ = (preferred_ + 1) % urls_.size()) {

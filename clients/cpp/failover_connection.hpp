@@ -5,6 +5,10 @@
 
 namespace signet::client_core {
 
+/// These URLs, and then those that the home has learned for the other members of their cluster.
+std::vector<std::string> with_members(const home& where, std::vector<std::string> urls,
+                                      std::optional<cluster_id> cluster = std::nullopt);
+
 class failover_connection {
 public:
   /// `urls` is not empty. `where` and `who` must outlive this object.
@@ -40,7 +44,7 @@ private:
 
   const home& where_;
   const own_identity& who_;
-  std::vector<std::string> urls_;
+  std::vector<std::string> given_urls_, urls_;
   client_options options_;
   warning_handler warn_;
   std::size_t preferred_ = 0; // index into urls_

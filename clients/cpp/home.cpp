@@ -418,6 +418,27 @@ status home::pin(const std::string& url, const pinned_node& node, bool vouched) 
   return write_file(directory_ / "clusters.json", as_bytes(all.dump(2) + "\n"), true);
 }
 
+status home::note_members(const pinned_node& told_by, const std::vector<std::string>& urls) const {
+  if (member_urls(told_by.cluster) == urls)
+    return {};
+  const auto held = lock_json_file("clusters.json");
+  if (!held)
+    return std::unexpected(held.error());
+  auto all = read_pins(directory_);
+  all["members:" + told_by.cluster.hex()] = urls;
+  for (const auto& url : urls)
+    all.emplace(url, nlohmann::json{{"cluster", told_by.cluster.hex()}, {"node_key", told_by.node_key.hex()}});
+  return write_file(directory_ / "clusters.json", as_bytes(all.dump(2) + "\n"), true);
+}
+
+std::vector<std::string> home::member_urls(const cluster_id& cluster) const {
+  std::vector<std::string> out;
+  for (const auto& each : read_pins(directory_).value("members:" + cluster.hex(), nlohmann::json::array()))
+    if (each.is_string())
+      out.push_back(each.get<std::string>());
+  return out;
+}
+
 void lane_file::refuse(std::size_t count) {
   const auto first = waiting.end() - static_cast<std::ptrdiff_t>(std::min(count, waiting.size()));
   if (first == waiting.end())

@@ -112,6 +112,11 @@ public:
   /// `vouched`: by the one known there, whose place it takes.
   status pin(const std::string& url, const pinned_node& node, bool vouched = false) const;
 
+  /// Remembers the URLs that a node has given for the members of its cluster. A new one is pinned to that node, so that
+  /// its own key needs a voucher.
+  status note_members(const pinned_node& told_by, const std::vector<std::string>& urls) const;
+  std::vector<std::string> member_urls(const cluster_id& cluster) const;
+
   /// Lanes belong to the device key, so a rotated identity starts new ones.
   result<lane_file> load_lane(const own_identity& whose, const public_key& device, const cluster_id& cluster,
                               const permalink& recipient) const;

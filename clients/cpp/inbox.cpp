@@ -8,6 +8,10 @@
 namespace signet::client_core {
 namespace {
 
+inbox_position position_of(const inbox_entry& entry) {
+  return std::visit([](const auto& each) { return each.position; }, entry);
+}
+
 clients::message to_public(const delivered_reference& from) {
   clients::message out;
   out.position = value(from.position);
@@ -53,22 +57,46 @@ inbox::entry_key inbox::key_of_returned(const clients::message& message) {
 }
 
 void inbox::rewind() {
-  for (const auto& [key, expires] : unacknowledged_keys_)
-    to_repeat_.insert(key);
-  if (!to_repeat_.empty())
-    connection_.close();
+  must_repeat_ = true;
+  connection_.close();
+}
+
+void inbox::set_aside(const std::set<entry_key>& keys) {
+  if (keys.empty())
+    return;
+  std::erase_if(unacknowledged_, [&](const inbox_entry& entry) {
+    if (!keys.contains(key_of(entry)))
+      return false;
+    first_set_aside_ = std::min(first_set_aside_.value_or(position_of(entry)), position_of(entry));
+    unacknowledged_keys_.erase(key_of(entry));
+    to_repeat_.erase(key_of(entry));
+    return true;
+  });
 }
 
 status inbox::subscribe(client& node) {
-  auto reader = inbox_reader::subscribe(where_, who_, node,
-                                        {.announces_key = announces_key_, .explicit_acks = true, .warn = warn_},
-                                        reader_ ? &*reader_ : nullptr);
+  const auto from = choose_start ? choose_start(node) : inbox_position{};
+  auto reader = from.and_then([&](inbox_position first) {
+    return inbox_reader::subscribe(
+        where_, who_, node, {.announces_key = announces_key_, .explicit_acks = true, .from = first, .warn = warn_},
+        reader_ ? &*reader_ : nullptr);
+  });
   if (!reader)
     return std::unexpected(reader.error());
   reader_.emplace(std::move(*reader));
   subscribed_generation_ = connection_.generation();
   holding_cursor_.clear();
-  delivered_up_to_ = cursor_ = {};
+  for (const auto& each : unacknowledged_)
+    if (position_of(each) < *from)
+      holding_cursor_.emplace_back(position_of(each), key_of(each));
+    else if (must_repeat_)
+      to_repeat_.insert(key_of(each));
+  std::ranges::sort(holding_cursor_);
+  if (first_set_aside_ >= *from)
+    first_set_aside_.reset();
+  delivered_up_to_ = inbox_position{std::max<std::uint64_t>(value(*from), 1) - 1};
+  cursor_ = {};
+  must_repeat_ = false;
   health_ = {};
   return {};
 }
@@ -83,7 +111,7 @@ bool inbox::needs_receive() {
 
 result<std::vector<clients::message>> inbox::receive(deadline until) {
   static const std::size_t limit = test_value("SIGNET_TEST_UNACKNOWLEDGED_MAX", unacknowledged_max);
-  if (unacknowledged_.size() - to_repeat_.size() >= limit)
+  if (!must_repeat_ && unacknowledged_.size() - to_repeat_.size() >= limit)
     return fail(ec::overloaded,
                 std::to_string(unacknowledged_.size()) + " messages are not acknowledged; call acknowledge()");
   // Waiting in steps notices a silent node, and gives each failure its own time for a failover.
@@ -140,7 +168,7 @@ status inbox::take_delivery(bytes_view delivery, std::vector<clients::message>& 
   for (std::size_t i = 0; i < entries->size(); ++i) {
     auto& entry = (*entries)[i];
     const auto key = key_of(entry);
-    delivered_up_to_ = std::visit([](const auto& each) { return each.position; }, entry);
+    delivered_up_to_ = position_of(entry);
     if (contents[i]) {
       auto* message = std::get_if<delivered_message>(&entry);
       if (message)
@@ -203,8 +231,9 @@ void inbox::advance_cursor() {
     holding_cursor_.pop_front();
   if (holding_cursor_.size() > 2 * unacknowledged_.size())
     std::erase_if(holding_cursor_, [&](const auto& each) { return !unacknowledged_keys_.contains(each.second); });
-  const auto target =
-      holding_cursor_.empty() ? delivered_up_to_ : inbox_position{value(holding_cursor_.front().first) - 1};
+  auto target = holding_cursor_.empty() ? delivered_up_to_ : inbox_position{value(holding_cursor_.front().first) - 1};
+  if (first_set_aside_)
+    target = std::min(target, inbox_position{value(*first_set_aside_) - 1});
   if (target <= cursor_)
     return;
   // The next receive() handles a failure, so that it can report a takeover.

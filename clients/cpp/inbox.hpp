@@ -28,8 +28,13 @@ public:
   status acknowledge(const clients::message& up_to);
   /// Acknowledges these messages and no others. The cursor stays before the first unacknowledged message.
   status acknowledge_only(std::set<entry_key> keys);
-  /// Makes receive() return the unacknowledged messages again, as far as the node still has them.
+  /// Forgets these unacknowledged messages. They hold the cursor until a later connection has delivered them again.
+  void set_aside(const std::set<entry_key>& keys);
+  /// Makes receive() start again with a new connection, and repeat the unacknowledged messages that this delivers.
   void rewind();
+  /// Chooses where a new connection starts to deliver; 0: behind the cursor. A later position is valid only if every
+  /// message before it has been returned, and the cluster has not been restored since. Null: always 0.
+  std::function<result<inbox_position>(client&)> choose_start;
   /// Whether receive() has returned everything up to this position. `cursor` is that of the node.
   bool has_reached(inbox_position end, inbox_position cursor) const {
     return std::max(delivered_up_to_, cursor) >= end;
@@ -37,7 +42,7 @@ public:
   /// Whether the node has confirmed the cursor for what this connection has delivered.
   bool is_cursor_confirmed() const { return is_subscribed() && health_; }
   /// Whether this connection has delivered an unacknowledged message, which the cursor cannot pass.
-  bool is_cursor_held() const { return !holding_cursor_.empty(); }
+  bool is_cursor_held() const { return !holding_cursor_.empty() || first_set_aside_; }
   /// Of an unacknowledged message. 0: it does not expire.
   wall_ms expiry_of(const entry_key& key) const { return unacknowledged_keys_.at(key); }
   /// See message_opener::unload_keys().
@@ -76,6 +81,8 @@ private:
   std::optional<inbox_reader> reader_;
   std::deque<std::pair<inbox_position, entry_key>> holding_cursor_; // unacknowledged when they were delivered
   inbox_position delivered_up_to_{}, cursor_{};
+  std::optional<inbox_position> first_set_aside_;
+  bool must_repeat_ = false;
   status health_; // what needs_receive() has found
 };
 

@@ -251,6 +251,12 @@ status lane_delivery::refuse_waiting(std::size_t resent) {
   return sign_or_undo({}).transform([&] { count_off(0, counted_.refused); });
 }
 
+result<bool> lane_delivery::take_back_lost(client& node, const lane_tail& end) {
+  return (lane_.taken.empty() ? status{} : note_erased_elsewhere(place_.between.who, node, lane_.taken)).transform([&] {
+    return lane_.take_back(next(end.n)) > 0;
+  });
+}
+
 std::size_t lane_delivery::taken_bytes() const {
   std::size_t size = 0;
   for (const auto& each : lane_.taken)

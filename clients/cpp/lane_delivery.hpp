@@ -80,6 +80,8 @@ public:
   /// Takes the waiting messages out of the lane, as refused. The first `resent` ones were accepted before a restore of
   /// the cluster. They become accepted ones again, so that the next message sends them once more.
   status refuse_waiting(std::size_t resent = 0);
+  /// Makes the accepted messages behind `end` wait again, after a restore has lost them. False: the lane lacks some.
+  result<bool> take_back_lost(client& node, const lane_tail& end);
   /// For a caller that has told others of a refusal: the refused messages are never put back into the lane.
   status forget_refused();
   /// Gives up the lane's history, and signs the waiting messages again as the successors of `end`. Call it only if the

@@ -29,7 +29,7 @@ result<client::identity_answer> publish_missing(client& to, const own_identity& 
   auto published = count_published(*answer, who);
   for (auto k = published.value_or(0); published && k < who.versions.size(); ++k) {
     const auto version = "version " + std::to_string(k + 1) + " of " + who.name;
-    answer = to.publish_identity(who.versions[k]);
+    answer = to.secure_keys(who).and_then([&] { return to.publish_identity(who.versions[k]); });
     if (!answer)
       return answer;
     if (answer->code != "ok") {

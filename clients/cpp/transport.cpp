@@ -19,6 +19,7 @@ result<node_url> parse_node_url(const std::string& text) {
                     "; a node's address looks like mqtt://127.0.0.1:1883, mqtts://host:8883 or ws://host:8083/mqtt");
   };
   node_url out;
+  out.given = text;
   const auto end = text.find("://");
   if (end == std::string::npos)
     return bad("names no scheme");

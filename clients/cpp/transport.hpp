@@ -20,6 +20,7 @@ struct node_url {
   std::string host;
   std::uint16_t port = 1883;
   std::string path = "/mqtt";  ///< ws and wss
+  std::string given;           ///< as it was written
   /// Without the path.
   std::string text() const;
   bool tls() const { return scheme == scheme_kind::mqtts || scheme == scheme_kind::wss; }
@@ -54,6 +55,8 @@ public:
   virtual int native_handle() = 0;
   /// Value of the TLS exporter for this label, 32 bytes; nothing without TLS.
   virtual std::optional<bytes> exporter(const std::string& label) = 0;
+  /// Whether it is a channel in the session of a gateway.
+  virtual bool is_shared() const { return false; }
   /// Tells the other side, best effort.
   virtual void close() = 0;
 };

@@ -39,6 +39,13 @@ client_core::home gateway_home::identities(const std::string& account) const {
   return out;
 }
 
+std::optional<admin::gateway_replication> gateway_home::replication() const {
+  const auto text = read_file(replication_file(), 1 << 20);
+  if (!text && text.error().code == ec::not_found)
+    return std::nullopt;
+  return read_json_text<admin::gateway_replication>(as_text(text.value_or(bytes{})));
+}
+
 status gateway_home::make_directories() const {
   return client_core::check_same_user(directory()).and_then([&] { return make_owner_directory(accounts()); });
 }
@@ -66,7 +73,8 @@ result<account_config_ptr> gateway_home::load(const std::string& name) const {
   constexpr std::size_t file_bytes_max = 4 << 20;
   const auto saved = is_account_name(name) ? read_secret_file(account_file(name), file_bytes_max) : fail(ec::not_found);
   if (!saved && saved.error().code == ec::not_found)
-    return fail(ec::not_found, "no account \"" + name + "\" in " + directory().string() + "; see signet gateway list");
+    return fail(ec::not_found, "no account \"" + name + "\" in " + directory().string() +
+                                   "; see signet gateway list, and add --data DIR for the gateway in the nodes");
   if (std::error_code absent; saved && !std::filesystem::exists(directory() / "identities" / name / "v1", absent))
     return fail(ec::configuration, account_file(name).string() + " has no identity; restore the directory identities/" +
                                        name + ", or delete the file and run: signet gateway add " + name);
@@ -82,6 +90,15 @@ result<account_config_ptr> gateway_home::load(const std::string& name) const {
     return fail(ec::not_found,
                 "the account " + name + " was removed, so its old file has no effect; run: signet gateway add " + name);
   return out;
+}
+
+result<std::map<std::string, permalink>> read_names(const client_core::home& from) {
+  return from.read_aliases().transform([&](std::map<std::string, permalink> out) {
+    for (const auto& name : from.names())
+      if (const auto own = from.load(name))
+        out[name] = own->who();
+    return out;
+  });
 }
 
 std::string account_file_text(const account_settings& settings) {

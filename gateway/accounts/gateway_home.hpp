@@ -8,9 +8,12 @@
 //   HOME/gateway/gateway.seed         the key that a cluster's operator can authorize; 0600
 //   HOME/gateway/store/               outboxes, idempotency keys, sessions and retained messages
 //   HOME/gateway/spool/               files that are being uploaded or downloaded
+//
+// A replicated home has replication.json, mirror.json (see home_mirror.hpp), names/ and cache/, and an empty store.
 
 #include "clients/cpp/home.hpp"
 #include "gateway/accounts/settings.hpp"
+#include "messages/admin/gateway_replication.hpp"
 
 #include <set>
 
@@ -22,6 +25,8 @@ public:
 
   /// The home of the person who runs the gateway. It has the names of recipients.
   client_core::home owner() const { return client_core::home{owner_}; }
+  /// The home whose names the gateway uses: that of the owner, or the cluster's copy.
+  client_core::home names() const { return replication() ? client_core::home{directory() / "names"} : owner(); }
   /// The home with the identity of this account.
   client_core::home identities(const std::string& account) const;
   std::filesystem::path directory() const { return owner_ / "gateway"; }
@@ -31,6 +36,10 @@ public:
   std::filesystem::path key_file() const { return directory() / "gateway.seed"; }
   std::filesystem::path store() const { return directory() / "store"; }
   std::filesystem::path spool() const { return directory() / "spool"; }
+
+  std::filesystem::path replication_file() const { return directory() / admin::gateway_replication_file; }
+  /// Nothing: it is not replicated.
+  std::optional<admin::gateway_replication> replication() const;
 
   /// It fails if the caller is not the user who runs the gateway.
   status make_directories() const;
@@ -59,6 +68,8 @@ private:
   std::filesystem::path owner_;
 };
 
+/// The aliases and the own identities of a home.
+result<std::map<std::string, permalink>> read_names(const client_core::home& from);
 std::string account_file_text(const account_settings& settings);
 /// Sorted, and empty if the directory does not exist.
 result<std::vector<std::filesystem::path>> list_directory(const std::filesystem::path& directory);

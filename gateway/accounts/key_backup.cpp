@@ -15,7 +15,8 @@ constexpr std::size_t backup_bytes_max = std::size_t{1} << 30;
 
 struct backup_contents {
   std::map<std::string, std::string> files{}, names{};
-  SIGNET_JSON_FIELDS(files, names)
+  std::string state{};
+  SIGNET_JSON_FIELDS(files, names, state)
 };
 
 status add_file(backup_contents& to, const gateway_home& from, const fs::path& file) {
@@ -53,12 +54,9 @@ status add_removed_accounts(backup_contents& to, const gateway_home& from) {
 
 /// Topics contain these names, so a restored gateway must know them too.
 status add_names(backup_contents& to, const client_core::home& from) {
-  return from.read_aliases().transform([&](const std::map<std::string, permalink>& aliases) {
-    for (const auto& [name, who] : aliases)
+  return read_names(from).transform([&](const std::map<std::string, permalink>& names) {
+    for (const auto& [name, who] : names)
       to.names[name] = who.hex();
-    for (const auto& name : from.names())
-      if (const auto own = from.load(name))
-        to.names[name] = own->who().hex();
   });
 }
 
@@ -129,12 +127,12 @@ status check_restorable(const gateway_home& into, const backup_contents& backup)
 
 } // namespace
 
-result<gathered_accounts> gather_accounts(const gateway_home& from) {
+result<gathered_accounts> gather_accounts(const gateway_home& from, bytes_view state) {
   const auto held = from.lock_accounts();
   const auto names = held.and_then([&](const auto&) { return from.account_names(); });
   if (!names)
     return std::unexpected(names.error());
-  backup_contents backup;
+  backup_contents backup{.state = to_base64url(state)};
   for (const auto& name : *names) {
     const auto added =
         from.load(name)
@@ -147,7 +145,7 @@ result<gathered_accounts> gather_accounts(const gateway_home& from) {
   for (const auto& each : {from.directory() / "clusters.json", from.key_file()})
     if (auto added = add_file(backup, from, each); !added && added.error().code != ec::not_found)
       return std::unexpected(added.error());
-  if (auto added = add_removed_accounts(backup, from).and_then([&] { return add_names(backup, from.owner()); }); !added)
+  if (auto added = add_removed_accounts(backup, from).and_then([&] { return add_names(backup, from.names()); }); !added)
     return std::unexpected(added.error());
   return gathered_accounts{to_json_text(backup), names->size()};
 }
@@ -184,7 +182,13 @@ result<restore_outcome> restore_key_backup(const gateway_home& into, const opera
   return create_files(into.directory(), identities)
       .and_then([&] { return create_files(into.directory(), accounts); })
       .and_then([&] { return restore_names(into.owner(), backup->names, outcome); })
-      .transform([&] { return outcome; });
+      .transform([&] {
+        outcome.state = from_base64url(backup->state).value_or(bytes{});
+        for (const auto& name : outcome.restored)
+          if (const auto account = into.load(name))
+            outcome.ids.insert((*account)->id);
+        return std::move(outcome);
+      });
 }
 
 } // namespace signet::gateway

@@ -50,7 +50,8 @@ result<permalink> peer_names::find_recipient(const account_config& account, std:
     who = find(peer);
   if (!who && account.allows_anybody)
     return fail(ec::unknown_identity, "the gateway does not know this recipient; use a permalink, or name one with: "
-                                      "signet id alias NAME PERMALINK");
+                                      "signet id alias NAME PERMALINK, and then: signet gateway set " +
+                                          account.name + " --allow NAME");
   if (!who || (!account.allows_anybody && std::ranges::count(account.allowed, *who) == 0))
     return fail(ec::not_authorized,
                 "this recipient is not in the account's allow list; change it with: signet gateway set " +

@@ -43,7 +43,6 @@ void apply_preset(const std::string& name, account_settings& to) {
   if (from.max_delivery_bytes != 0)
     to.max_delivery_bytes = from.max_delivery_bytes;
   // All of them subscribe with QoS 0, and would otherwise run every old command again at each connection.
-  to.at_most_once = true;
 }
 
 } // namespace signet::gateway

@@ -7,14 +7,14 @@
 
 namespace signet::gateway {
 
-void held_output::add(mqtt::packet packet, const std::optional<message_id>& acknowledges) {
+void held_output::add(mqtt::packet packet) {
   auto& last = open_group();
   if (const auto* publish = std::get_if<mqtt::publish>(&packet)) {
     const auto size = size_in_memory(*publish);
     last.payload_bytes += size;
     payload_bytes_ += size;
   }
-  last.packets.emplace_back(std::move(packet), acknowledges);
+  last.packets.push_back(std::move(packet));
 }
 
 bool held_output::write() {
@@ -28,12 +28,10 @@ bool held_output::write() {
 
 void held_output::write_group(const group& next) {
   payload_bytes_ -= next.payload_bytes;
-  for (const auto& [packet, acknowledged] : next.packets) {
+  for (const auto& packet : next.packets) {
     // What the client has sent before is still handled. The connection's actor reports the end.
     if (!peer_.link->gather(packet))
       return peer_.close();
-    if (acknowledged)
-      inbox_.acknowledge(*acknowledged);
   }
   peer_.link->send_gathered(false);
   if (next.closes)

@@ -3,7 +3,7 @@
 // back what a client has been told.
 
 #include "gateway/broker/mqtt_peer.hpp"
-#include "gateway/core/inbox_window.hpp"
+#include "gateway/core/context.hpp"
 
 #include <list>
 
@@ -11,11 +11,9 @@ namespace signet::gateway {
 
 class held_output {
 public:
-  held_output(const account_context& context, inbox_window& inbox, mqtt_peer& peer)
-      : context_{context}, inbox_{inbox}, peer_{peer} {}
+  held_output(const account_context& context, mqtt_peer& peer) : context_{context}, peer_{peer} {}
 
-  /// `acknowledges`: a message of the inbox that counts as delivered once this packet is written.
-  void add(mqtt::packet packet, const std::optional<message_id>& acknowledges = std::nullopt);
+  void add(mqtt::packet packet);
   /// It is returned once the answers to its packets have left.
   void hold(credit_ptr credit) { open_group().credits.push_back(std::move(credit)); }
   void add_close() { open_group().closes = true; }
@@ -28,7 +26,7 @@ public:
 private:
   struct group {
     std::optional<std::uint64_t> commit;
-    std::vector<std::pair<mqtt::packet, std::optional<message_id>>> packets;
+    std::vector<mqtt::packet> packets;
     std::vector<credit_ptr> credits;
     std::size_t payload_bytes = 0;
     bool closes = false;
@@ -37,7 +35,6 @@ private:
   void write_group(const group& next);
 
   const account_context& context_;
-  inbox_window& inbox_;
   mqtt_peer& peer_;
   std::list<group> groups_;
   std::size_t payload_bytes_ = 0;

@@ -12,7 +12,7 @@ local_message_ptr publish_for(const account_context& context, const received& wh
   const auto& content_type = is_described ? "application/json" : message.content_type;
   local_message out{{}, message.unreadable.empty() ? what.local_expiry(context.now(), context.wall()) : wall_ms{}};
   auto& packet = out.packet;
-  packet.topic = topic_of(context, what);
+  packet.topic = topic_of(*context.config, what);
   packet.quality = mqtt::qos::exactly_once;
   packet.payload =
       is_described ? to_bytes(as_bytes(message_json(*context.config, what))) : to_bytes(as_bytes(message.body));
@@ -28,25 +28,20 @@ local_message_ptr publish_for(const account_context& context, const received& wh
 
 } // namespace
 
-std::string topic_of(const account_context& context, const received& message) {
-  return message.message.unreadable.empty()
-             ? topic_for(*context.config, message.author, message.from, message.message.type)
-             : std::string{unreadable_topic};
-}
-
 delivery delivery_of(const account_context& context, const received& message, const std::string& shared_filter) {
   delivery out{publish_for(context, message)};
   out.from_inbox = {message.id, shared_filter, message.may_become_readable()};
   return out;
 }
 
-void skip_unreadable(account_context& context, inbox_window& inbox, const received& message) {
+void skip_unreadable(account_context& context, inbox_window& inbox, const std::string& reader,
+                     const received& message) {
   const auto& reason = message.message.unreadable;
   ++context.shared.counts.messages_unreadable;
   log_warning("message_unreadable", context.subject(), " message=" + id_text(message.id) + log_field("reason", reason));
   // Firmware would never acknowledge it. A message that cannot be decrypted stays, since its key may be restored.
   if (reason == "gone" || reason == client_core::sent_after_removal)
-    inbox.acknowledge(message.id);
+    inbox.acknowledge(reader, message.id);
 }
 
 } // namespace signet::gateway

@@ -6,10 +6,9 @@
 
 namespace signet::gateway {
 
-std::string topic_of(const account_context& context, const received& message);
 /// Before any subscription is applied to it.
 delivery delivery_of(const account_context& context, const received& message, const std::string& shared_filter = {});
 /// For an unreadable message to whose topic a reader of the inbox is not subscribed.
-void skip_unreadable(account_context& context, inbox_window& inbox, const received& message);
+void skip_unreadable(account_context& context, inbox_window& inbox, const std::string& reader, const received& message);
 
 } // namespace signet::gateway

@@ -47,7 +47,11 @@ mqtt::properties server_properties(const mqtt::connect& hello, bool has_assigned
 
 mqtt_broker::mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox)
     : context_{context}, outbox_{outbox}, inbox_{inbox}, retained_{context}, sessions_{context}, refusals_{context},
-      publisher_{context, outbox, retained_, sessions_}, wills_{context, publisher_, refusals_, sessions_} {}
+      publisher_{context, outbox, retained_, sessions_}, wills_{context, publisher_, refusals_, sessions_},
+      descriptors_{context.shared.counts.descriptors_reserved} {
+  for (const auto& each : sessions_.list())
+    follow_filters(*each);
+}
 
 mqtt_broker::~mqtt_broker() {
   constexpr auto code = mqtt::reason_code::server_shutting_down;
@@ -64,7 +68,17 @@ mqtt_broker::~mqtt_broker() {
     each->peer->close();
 }
 
+/// A client that was accepted without the means to reach the cluster would wait for ever.
+bool mqtt_broker::has_descriptors() const {
+  const auto needed = 1 + (connections_.empty() ? context_.shared.descriptors_of_account() : 0);
+  return context_.shared.counts.descriptors_reserved + static_cast<std::int64_t>(needed) <=
+         context_.shared.descriptors_max;
+}
+
 void mqtt_broker::connect(const peer_ptr& peer, mqtt::connect hello) {
+  if (!has_descriptors())
+    return peer->refuse(hello.version, mqtt::reason_code::server_busy,
+                        "the gateway has too few file descriptors for another client; raise LimitNOFILE or ulimit -n");
   const bool has_assigned_id = hello.client_id.empty();
   if (has_assigned_id)
     hello.client_id = "auto-" + random_id<token_nonce>(context_.shared.random).hex();
@@ -80,6 +94,7 @@ void mqtt_broker::connect(const peer_ptr& peer, mqtt::connect hello) {
 
   const auto connection = std::make_shared<mqtt_connection>(context_, inbox_, sessions_, peer, hello, *session);
   connections_[peer.get()] = connection;
+  descriptors_.set(connections_.size() + context_.shared.descriptors_of_account());
   (*session)->connection = connection.get();
   if (will)
     wills_.add(*session, will, hello.will->props.find_number(property_id::will_delay_interval).value_or(0));
@@ -95,6 +110,8 @@ result<session_ptr> mqtt_broker::open_session(const mqtt::connect& hello, bool& 
     remove(earlier->connection->shared_from_this());
   }
   auto session = sessions_.find(hello.client_id);
+  if (session && context_.wall() >= session->ends)
+    inbox_.readers().report_expiry(session->reader());
   if (session && (hello.clean_start || context_.wall() >= session->ends))
     end_session(std::exchange(session, nullptr));
   is_present = session != nullptr;
@@ -108,6 +125,17 @@ result<session_ptr> mqtt_broker::open_session(const mqtt::connect& hello, bool& 
   wills_.cancel(*session);
   sessions_.set_expiry(*session, expiry_s);
   return session;
+}
+
+void mqtt_broker::follow_filters(const mqtt_session& session) {
+  std::vector<std::string> filters;
+  for (const auto& [filter, options] : session.subscriptions)
+    if (!mqtt::is_shared(filter) && may_match_inbox(*context_.config, filter))
+      filters.push_back(filter);
+  if (session.is_persistent())
+    inbox_.readers().follow(session.reader(), std::move(filters));
+  else if (!filters.empty())
+    inbox_.readers().follow_too(clean_reader, filters);
 }
 
 void mqtt_broker::follow_shared(const mqtt_session& session) {
@@ -125,11 +153,15 @@ void mqtt_broker::follow_shared(const std::string& filter) {
       inbox_.remove(ended.mapped().get());
   } else if (auto& reader = shared_readers_[filter]; !reader) {
     reader = std::make_shared<shared_reader>(context_, inbox_, sessions_, filter);
+    inbox_.readers().follow(filter, {std::string{unshared(filter)}});
     inbox_.add_from_start(reader);
   }
 }
 
 void mqtt_broker::follow_settings() {
+  refusals_.retry_now();
+  for (const auto& each : sessions_.list())
+    follow_filters(*each);
   for (const auto& [peer, connection] : connections_) {
     connection->follow_inbox();
     follow_shared(*connection->session);
@@ -159,9 +191,22 @@ void mqtt_broker::advance() {
         return each->is_persistent() ? each->queue.size_bytes() : 0;
       }));
     wills_.advance();
+    send_refused_again();
     for (const auto& [filter, reader] : shared_readers_)
       reader->dispatch();
   } while (sessions_.has_active());
+}
+
+void mqtt_broker::send_refused_again() {
+  while (const auto due = refusals_.take_due()) {
+    auto message = *due->message;
+    message.packet.id = 0;
+    // A retained message that has been published since is newer.
+    message.packet.retain = message.packet.retain && retained_.find(message.packet.topic).empty();
+    publisher_.publish_again(
+        std::make_shared<const local_message>(std::move(message)), due->key,
+        [this, number = due->number](const status& outcome) { refusals_.finish(number, outcome); });
+  }
 }
 
 void mqtt_broker::serve(const session_ptr& session) {
@@ -209,6 +254,7 @@ void mqtt_broker::end_overflowed(const session_ptr& session) {
 void mqtt_broker::remove(const connection_ptr& connection) {
   const auto& session = connection->session;
   connections_.erase(connection->peer.get());
+  descriptors_.set(connections_.empty() ? 0 : descriptors_.get() - 1);
   congested_.erase(connection);
   writing_.insert(connection);
   inbox_.remove(connection.get());
@@ -244,6 +290,7 @@ void mqtt_broker::limit_backlog(const connection_ptr& ended) {
 
 void mqtt_broker::end_session(const session_ptr& session) {
   sessions_.erase(session);
+  end_reader(*session);
   publisher_.reassign_shared(*session);
   wills_.publish_now(*session);
 }
@@ -259,8 +306,12 @@ void mqtt_broker::watch_expiry(const mqtt_session& session) {
 void mqtt_broker::end_expired_sessions() {
   next_expiry_ = deadline::max();
   for (const auto& each : sessions_.list())
-    if (each->connection == nullptr)
-      context_.wall() >= each->ends ? end_session(each) : watch_expiry(*each);
+    if (each->connection == nullptr && context_.wall() >= each->ends) {
+      inbox_.readers().report_expiry(each->reader());
+      end_session(each);
+    } else if (each->connection == nullptr) {
+      watch_expiry(*each);
+    }
 }
 
 void mqtt_broker::erase_expired() {

@@ -46,6 +46,11 @@ private:
   void answer_publish(mqtt_connection& to, std::uint64_t ticket, const local_message_ptr& message,
                       const status& outcome);
   mqtt::reason_code add_subscription(mqtt_connection& from, const mqtt::subscription& wanted, std::uint32_t identifier);
+  /// Tells the inbox what the session wants.
+  void follow_filters(const mqtt_session& session);
+  void end_reader(const mqtt_session& session) { inbox_.readers().follow(session_reader(session.client_id), {}); }
+  bool has_descriptors() const;
+  void send_refused_again();
   void follow_shared(const mqtt_session& session);
   void follow_shared(const std::string& filter);
 
@@ -60,6 +65,7 @@ private:
   std::map<std::string, std::shared_ptr<shared_reader>> shared_readers_; // by filter
   std::unordered_map<const mqtt_peer*, connection_ptr> connections_;
   std::set<connection_ptr> writing_, congested_;
+  gauge_share descriptors_;
   deadline retry_congested_at_{};
   deadline next_expiry_{};        // of a session with a shared subscription
   std::vector<peer_ptr> backlog_; // ended connections whose publishes have no outcome yet

@@ -10,7 +10,7 @@ namespace signet::gateway {
 mqtt_connection::mqtt_connection(account_context& context, inbox_window& inbox, session_table& sessions, peer_ptr to,
                                  const mqtt::connect& hello, session_ptr of)
     : peer{std::move(to)}, session{std::move(of)}, version{hello.version}, is_bridge{hello.is_bridge},
-      output{context, inbox, *peer}, answers{version}, context_{context}, inbox_{inbox}, sessions_{sessions},
+      output{context, *peer}, answers{version}, context_{context}, inbox_{inbox}, sessions_{sessions},
       wants_reasons_{hello.props.find_number(mqtt::property_id::request_problem_information) != 0U},
       written_max_{std::min(hello.props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX), 128U)},
       packet_bytes_max_{hello.props.find_number(mqtt::property_id::maximum_packet_size).value_or(UINT32_MAX)} {}
@@ -89,15 +89,15 @@ void mqtt_connection::write_next() {
     log_warning("delivery_too_large", context_.subject(),
                 log_field("topic", packet.topic) + " packet_bytes_max=" + std::to_string(bytes_max) +
                     (origin ? log_field("next", "the message stays in the inbox; read it over HTTP") : ""));
+    if (origin)
+      inbox_.decline(reader_of(*origin), origin->id);
     return queue.skip_next();
   }
   packet.id = queue.take_next();
-  const bool gets_no_answer = packet.id == 0 && origin && !origin->is_notice;
-  output.add(std::move(packet), gets_no_answer && settings.at_most_once ? std::optional{origin->id} : std::nullopt);
-  if (gets_no_answer && !settings.at_most_once)
-    log_warning(
-        "delivered_with_qos_0", context_.subject(),
-        log_field("next", "the message stays in the inbox; subscribe with QoS 1, or give the account --at-most-once"));
+  // With QoS 0 it is delivered at most once, so it leaves only when its acknowledgement is durable.
+  if (packet.id == 0 && origin && !origin->is_notice)
+    inbox_.acknowledge_with_commit(reader_of(*origin), origin->id, false);
+  output.add(std::move(packet));
 }
 
 void mqtt_connection::take_answer(mqtt::packet_type type, mqtt::packet_id id, mqtt::reason_code code) {
@@ -120,14 +120,16 @@ void mqtt_connection::take_answer(mqtt::packet_type type, mqtt::packet_id id, mq
   if (const auto& origin = answered->from_inbox; origin && !origin->is_notice && !is_refusal) {
     const bool may_be_unread = !queue.is_written(id) || inbox_.may_have_forgotten(origin->id, inbox_generation_);
     if (session->is_persistent() || may_be_unread)
-      inbox_.acknowledge_with_commit(origin->id, may_be_unread);
+      inbox_.acknowledge_with_commit(reader_of(*origin), origin->id, may_be_unread);
     else
-      inbox_.acknowledge(origin->id);
+      inbox_.acknowledge(reader_of(*origin), origin->id);
   }
-  if (const auto& origin = answered->from_inbox; origin && is_refusal)
+  if (const auto& origin = answered->from_inbox; origin && is_refusal) {
+    inbox_.decline(reader_of(*origin), origin->id);
     log_warning("delivery_refused", context_.subject(),
                 " message=" + id_text(origin->id) +
                     log_field("next", "it stays in the inbox; read or delete it over HTTP"));
+  }
   type == pubrec && !is_refusal ? queue.release(id) : queue.complete(id);
   sessions_.note_activity(*session);
 }
@@ -153,7 +155,7 @@ void mqtt_connection::follow_inbox() {
 
 /// A delivery that has begun is completed even without a subscription.
 bool mqtt_connection::is_delivered(const received& message) const {
-  const auto topic = topic_of(context_, message);
+  const auto topic = topic_of(*context_.config, message);
   return std::ranges::any_of(inbox_filters_, [&](const auto& each) { return mqtt::matches(each.first, topic); }) ||
          session->queue.find(inbox_origin{message.id, {}, message.may_become_readable()}) != nullptr;
 }
@@ -170,7 +172,7 @@ bool mqtt_connection::skips_deleted() const {
 void mqtt_connection::take(std::vector<received_ptr> messages) {
   for (const auto& each : messages) {
     if (!each->message.unreadable.empty() && !is_delivered(*each)) {
-      skip_unreadable(context_, inbox_, *each);
+      skip_unreadable(context_, inbox_, reader_, *each);
       continue;
     }
     auto added = delivery_of(context_, *each);

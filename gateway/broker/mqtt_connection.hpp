@@ -4,6 +4,7 @@
 #include "gateway/broker/held_output.hpp"
 #include "gateway/broker/publish_answers.hpp"
 #include "gateway/broker/session_table.hpp"
+#include "gateway/core/inbox_window.hpp"
 #include "messages/mqtt/aliases.hpp"
 
 namespace signet::gateway {
@@ -31,6 +32,7 @@ public:
 
   /// After the session's subscriptions or the account's mappings have changed.
   void follow_inbox();
+  const std::string& reader() const override { return reader_; }
   bool matches(const received& message) const override;
   bool skips_deleted() const override;
   void take(std::vector<received_ptr> messages) override;
@@ -54,12 +56,16 @@ public:
 
 private:
   bool has_quota() const;
+  const std::string& reader_of(const inbox_origin& origin) const {
+    return origin.shared_filter.empty() ? reader_ : origin.shared_filter;
+  }
   void write_next();
   bool is_delivered(const received& message) const;
 
   account_context& context_;
   inbox_window& inbox_;
   session_table& sessions_;
+  const std::string reader_ = session->reader();
   const bool wants_reasons_;
   const std::size_t written_max_, packet_bytes_max_;
   const std::uint64_t inbox_generation_ = inbox_.generation();

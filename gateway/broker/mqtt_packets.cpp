@@ -105,6 +105,7 @@ void mqtt_broker::on_subscribe(const connection_ptr& from, const mqtt::subscribe
   for (const auto& each : packet.filters)
     answer.codes.push_back(add_subscription(*from, each, identifier));
   from->send(std::move(answer));
+  follow_filters(*from->session);
   from->follow_inbox();
 }
 
@@ -113,10 +114,13 @@ void mqtt_broker::on_unsubscribe(const connection_ptr& from, const mqtt::unsubsc
   for (const auto& filter : packet.filters) {
     const bool existed = sessions_.unsubscribe(*from->session, filter);
     follow_shared(filter);
+    if (existed && mqtt::is_shared(filter) && sessions_.subscribers().find(filter) == nullptr)
+      inbox_.readers().follow(filter, {});
     if (from->version == mqtt::protocol_version::v5)
       answer.codes.push_back(existed ? mqtt::reason_code::success : mqtt::reason_code::no_subscription_existed);
   }
   from->send(std::move(answer));
+  follow_filters(*from->session);
   from->follow_inbox();
 }
 

@@ -2,6 +2,7 @@
 // The state of an MQTT client that can outlive its connection.
 
 #include "gateway/broker/session_queue.hpp"
+#include "gateway/core/inbox_readers.hpp"
 
 namespace signet::gateway {
 
@@ -30,6 +31,9 @@ struct mqtt_session : std::enable_shared_from_this<mqtt_session> {
   mqtt_session(account_context& context, std::uint64_t own_token, std::uint32_t lifetime_s, gauge_share& account_bytes)
       : token{own_token}, expiry_s{lifetime_s}, queue{context, own_token, lifetime_s > 0, account_bytes} {}
   bool is_persistent() const { return expiry_s > 0; }
+
+  /// Under which it acknowledges the inbox.
+  std::string reader() const { return is_persistent() ? session_reader(client_id) : clean_reader; }
 
   const std::uint64_t token; ///< random; distinguishes the sessions that have had one client id
   std::uint32_t expiry_s;    ///< once it is 0, it stays 0

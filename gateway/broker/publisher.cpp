@@ -79,6 +79,20 @@ std::uint64_t publisher::publish(const local_message_ptr& message, const session
   return 0;
 }
 
+void publisher::publish_again(const local_message_ptr& message, const deduplication_key& key, callback then) {
+  auto translated = translate(*message);
+  const accepted_publish what{message, nullptr, translated && *translated ? (*translated)->to : permalink{}};
+  const auto on_outcome = [this, what, then = std::move(then)](const send_outcome& sent) {
+    if (!sent.refusal)
+      finish(what);
+    then(sent.refusal ? std::unexpected(*sent.refusal) : status{});
+  };
+  if (translated && *translated)
+    outbox_.submit(std::move(**translated), key, on_outcome);
+  else if (!outbox_.repeat(key, on_outcome))
+    on_outcome({0, translated ? std::nullopt : std::optional{translated.error()}});
+}
+
 bool publisher::has_finished(const accepted_publish& what) {
   const auto id = what.message->packet.id;
   return what.fingerprint && what.from->unreleased.contains(id) && what.from->unreleased.at(id) == what.fingerprint;

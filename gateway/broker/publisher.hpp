@@ -24,6 +24,8 @@ public:
   /// no session.
   std::uint64_t publish(const local_message_ptr& message, const session_ptr& from, callback then,
                         std::optional<deduplication_key> key = std::nullopt);
+  /// For a publish that was set aside. A refusal is not reported again.
+  void publish_again(const local_message_ptr& message, const deduplication_key& key, callback then);
   /// Gives what an erased session has not acknowledged to the other members of its shared subscriptions.
   void reassign_shared(mqtt_session& ended);
   void report_refusal(const local_message& message, const error& why) const;

@@ -2,8 +2,8 @@
 // Refusals that a client cannot be told, with MQTT 3.1.1 or QoS 0.
 //
 // The gateway closes the connection, which a script sees as a failure. A device would reconnect and send the same
-// publish for ever. So its third attempt is set aside for the operator and acknowledged, as are further lasting
-// refusals on that connection.
+// publish for ever. So its third attempt is set aside and acknowledged, as are further lasting refusals on that
+// connection. These publishes are tried again when the account changes, and otherwise at growing intervals.
 
 #include "gateway/core/context.hpp"
 #include "gateway/store/refused_publish.hpp"
@@ -22,6 +22,16 @@ public:
   bool set_aside(const refused_publish& what);
   void erase_expired();
 
+  struct retry {
+    std::uint64_t number;
+    local_message_ptr message;
+    deduplication_key key;
+  };
+  /// The next publish to try again, oldest first. finish() must follow.
+  std::optional<retry> take_due();
+  void finish(std::uint64_t number, const status& outcome);
+  void retry_now();
+
 private:
   struct attempts {
     unsigned count = 0;
@@ -30,6 +40,7 @@ private:
   struct kept_row {
     wall_ms expires{};
     std::size_t size_bytes = 0;
+    std::uint64_t commit = 0; // that stores it
   };
   void erase_row(std::uint64_t number);
 
@@ -37,6 +48,10 @@ private:
   std::map<digest, attempts> attempts_;
   std::map<std::uint64_t, kept_row> kept_;
   std::size_t kept_bytes_ = 0;
+  std::uint64_t last_tried_ = 0; // in the present round
+  std::size_t retries_in_progress_ = 0;
+  deadline next_round_{};
+  std::chrono::seconds pause_{};
 };
 
 } // namespace signet::gateway

@@ -41,17 +41,17 @@ bool shared_reader::is_ready() const {
 }
 
 bool shared_reader::matches(const received& message) const {
-  return !message.message.unreadable.empty() || mqtt::matches(unshared(filter_), topic_of(context_, message));
+  return !message.message.unreadable.empty() || mqtt::matches(unshared(filter_), topic_of(*context_.config, message));
 }
 
 bool shared_reader::skips_deleted() const { return !mqtt::matches(unshared(filter_), unreadable_topic); }
 
 void shared_reader::take(std::vector<received_ptr> messages) {
   for (auto& each : messages)
-    if (mqtt::matches(unshared(filter_), topic_of(context_, *each)))
+    if (mqtt::matches(unshared(filter_), topic_of(*context_.config, *each)))
       queued_.push_back(std::move(each));
     else
-      skip_unreadable(context_, inbox_, *each);
+      skip_unreadable(context_, inbox_, filter_, *each);
 }
 
 std::vector<message_id> shared_reader::queued_ids() const {

@@ -14,6 +14,7 @@ public:
   /// Gives the next message to a session, if one has room.
   void dispatch();
 
+  const std::string& reader() const override { return filter_; }
   bool matches(const received& message) const override;
   bool skips_deleted() const override;
   void take(std::vector<received_ptr> messages) override;

@@ -17,11 +17,21 @@ void account_context::set_timer() {
     out.wake_at(*timers_.insert(wanted).first);
 }
 
+void account_context::add_changes(std::vector<row_change> changes, bool are_awaited) {
+  is_awaited_ = is_awaited_ || (are_awaited && !changes.empty());
+  std::ranges::move(changes, std::back_inserter(changes_));
+}
+
+std::uint64_t account_context::commit_everything() {
+  is_awaited_ = true;
+  return last_commit_ + 1;
+}
+
 void account_context::commit() {
-  if (changes_.empty())
+  if (!has_changes())
     return;
-  ++last_commit_;
-  out.commit(std::exchange(changes_, {}));
+  last_commit_ += is_awaited_ ? 1 : 0;
+  out.commit(std::exchange(changes_, {}), std::exchange(is_awaited_, false));
 }
 
 void account_context::finish_commit() {

@@ -19,8 +19,8 @@ public:
   virtual void post_webhook(received_ptr message) = 0;
   /// The next read() starts at the cursor, with a new connection.
   virtual void close_receiver() = 0;
-  /// In one transaction. The result is commit_finished.
-  virtual void commit(std::vector<row_change> changes) = 0;
+  /// In one transaction. If it is awaited, the result is commit_finished. Otherwise it may wait for other changes.
+  virtual void commit(std::vector<row_change> changes, bool is_awaited) = 0;
   /// The result is timer_fired.
   virtual void wake_at(deadline time) = 0;
 };
@@ -34,6 +34,10 @@ struct account_environment {
   metrics& counts;
   const std::atomic<bool>& is_stopping; ///< no new work is taken
   std::int64_t idle_senders_max;        ///< accounts that keep their connection for sending between messages
+  std::size_t unsettled_max = 40'000;   ///< messages of one inbox in memory
+  /// Roughly the descriptors that connections may use, and how many an account needs besides those of its clients.
+  std::int64_t descriptors_max = INT64_MAX;
+  std::function<std::size_t()> descriptors_of_account = [] { return 0; };
 };
 
 class account_context {
@@ -59,15 +63,17 @@ public:
   bytes key(bytes_view rest) const { return row_key(config->id, rest); }
   /// The changes until the next commit() are made together.
   void put(storage::table_ref where, bytes key, bytes value) {
-    changes_.push_back({row_change::kind::put, where, std::move(key), std::move(value)});
+    add_change({row_change::kind::put, where, std::move(key), std::move(value)});
   }
-  void erase(storage::table_ref where, bytes key) {
-    changes_.push_back({row_change::kind::erase, where, std::move(key)});
-  }
+  void erase(storage::table_ref where, bytes key) { add_change({row_change::kind::erase, where, std::move(key)}); }
   void erase_prefix(storage::table_ref where, bytes prefix) {
-    changes_.push_back({row_change::kind::erase_prefix, where, std::move(prefix)});
+    add_change({row_change::kind::erase_prefix, where, std::move(prefix)});
   }
-  bool has_changes() const { return !changes_.empty(); }
+  /// Unless they are awaited, no packet waits for them, and they do not count as a commit.
+  void add_changes(std::vector<row_change> changes, bool are_awaited);
+  /// Returns the number of a commit that makes all changes so far durable.
+  std::uint64_t commit_everything();
+  bool has_changes() const { return !changes_.empty() || is_awaited_; }
   void commit();
   void finish_commit();
   /// Commits are numbered from 1, and finish in that order.
@@ -75,7 +81,13 @@ public:
   bool is_durable(std::uint64_t commit) const { return commit <= finished_commits_; }
 
 private:
+  void add_change(row_change what) {
+    changes_.push_back(std::move(what));
+    is_awaited_ = true;
+  }
+
   std::vector<row_change> changes_;
+  bool is_awaited_ = false;
   std::uint64_t last_commit_ = 0, finished_commits_ = 0;
   deadline wanted_timer_ = deadline::max();
   std::set<deadline> timers_; // that are set

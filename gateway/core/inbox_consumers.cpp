@@ -16,6 +16,23 @@ bool inbox_consumers::remove(const inbox_consumer* consumer) {
   return members_.erase(consumer) > 0;
 }
 
+std::set<std::string> inbox_consumers::reader_names() const {
+  std::set<std::string> out;
+  for (const auto& [consumer, state] : members_)
+    out.insert(consumer->reader());
+  return out;
+}
+
+bool inbox_consumers::needs(const inbox_consumer& consumer, const received& message) const {
+  return !readers_.has_done(consumer.reader(), message.message.position) &&
+         !members_.at(&consumer).given.contains(message.id) && consumer.matches(message);
+}
+
+bool inbox_consumers::holds(const message_id& id) const {
+  return std::ranges::any_of(
+      members_, [&](const auto& each) { return !each.first->is_unbounded() && each.second.given.contains(id); });
+}
+
 void inbox_consumers::give(const inbox_consumer* to, const std::vector<received_ptr>& messages) {
   constexpr std::size_t bytes_while_full_max = 16 << 20;
   const auto found = members_.find(to);
@@ -28,7 +45,7 @@ void inbox_consumers::give(const inbox_consumer* to, const std::vector<received_
     suspended_.insert(to);
   std::vector<received_ptr> matching;
   for (const auto& each : messages) {
-    if (!to->matches(*each) || state.given.contains(each->id))
+    if (!needs(*to, *each))
       continue;
     if (suspended_.contains(to)) {
       state.withheld.insert(each->id);
@@ -52,7 +69,6 @@ void inbox_consumers::give_to_all(const std::vector<received_ptr>& messages) {
     all.push_back(consumer);
   for (const auto* each : all)
     give(each, messages);
-  report_overlap(messages);
 }
 
 bool inbox_consumers::wants_progress() const {
@@ -74,33 +90,27 @@ void inbox_consumers::forget(const inbox_consumer* of, const message_id& id) {
     found->second.given.erase(id);
 }
 
-void inbox_consumers::forget(const message_id& id) {
-  for (auto& [consumer, state] : members_) {
-    state.given.erase(id);
-    if (state.withheld.erase(id) > 0)
-      report_missed();
-  }
+void inbox_consumers::forget(const std::string& reader, const message_id& id) {
+  for (auto& [consumer, state] : members_)
+    if (consumer->reader() == reader || consumer->reader() == clean_reader) {
+      state.given.erase(id);
+      if (state.withheld.erase(id) > 0 && consumer->reader() == clean_reader)
+        report_missed();
+    }
 }
 
-void inbox_consumers::report_overlap(const std::vector<received_ptr>& messages) {
-  if (has_reported_overlap_ || members_.size() < 2)
-    return;
-  has_reported_overlap_ = std::ranges::any_of(messages, [this](const received_ptr& each) {
-    const auto has_it = [&](const auto& reader) {
-      return !reader.first->is_searching() && reader.second.given.contains(each->id);
-    };
-    return each->message.unreadable.empty() && std::ranges::count_if(members_, has_it) > 1;
-  });
-  if (has_reported_overlap_)
-    log_warning("readers_overlap", context_.subject(),
-                log_field("reason", "several readers got one message, and the first acknowledgement counts for all") +
-                    log_field("next", "if each needs every message, give them their own accounts"));
+void inbox_consumers::forget(const message_id& id, bool is_settled) {
+  for (auto& [consumer, state] : members_) {
+    state.given.erase(id);
+    if (state.withheld.erase(id) > 0 && is_settled && consumer->reader() == clean_reader)
+      report_missed();
+  }
 }
 
 void inbox_consumers::report_missed() const {
   log_warning("reader_missed_messages", context_.subject(),
               log_field("reason", "they were acknowledged by another reader, or expired, while this one was stalled") +
-                  log_field("next", "give independent readers their own accounts"));
+                  log_field("next", "give a client that needs every message a persistent session"));
 }
 
 void inbox_consumers::forget_all() {
@@ -169,8 +179,14 @@ void inbox_consumers::limit_queue_age() {
   }
 }
 
-bool inbox_consumers::resume_ready() {
-  return std::erase_if(suspended_, [](const inbox_consumer* each) { return !each->is_full() && each->is_ready(); }) > 0;
+std::vector<consumer_ptr> inbox_consumers::resume_ready() {
+  std::vector<consumer_ptr> out;
+  for (const auto* each : suspended_)
+    if (!each->is_full() && each->is_ready())
+      out.push_back(members_.at(each).consumer);
+  for (const auto& each : out)
+    suspended_.erase(each.get());
+  return out;
 }
 
 void inbox_consumers::seek_end(const inbox_consumer* consumer) {

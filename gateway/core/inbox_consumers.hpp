@@ -1,11 +1,11 @@
 #pragma once
 // The consumers of an inbox, and how they pace its reading.
 //
-// A consumer that is full pauses the reading, so that all consumers get every message. After a second, it no longer
+// A consumer that is full pauses the reading, so that nothing is read twice. After a second, it no longer
 // delays those that have room. If it falls too far behind, it is suspended, and later starts again with the
 // unacknowledged messages.
 
-#include "gateway/core/context.hpp"
+#include "gateway/core/inbox_readers.hpp"
 
 namespace signet::gateway {
 
@@ -13,11 +13,13 @@ namespace signet::gateway {
 class inbox_consumer {
 public:
   virtual ~inbox_consumer() = default;
+  /// For which it acknowledges. With every_reader, it also gets the messages that some readers have acknowledged.
+  virtual const std::string& reader() const = 0;
   virtual bool matches(const received& message) const = 0;
   virtual void take(std::vector<received_ptr> messages) = 0;
   virtual bool is_full() const = 0;
-  /// Whether it takes messages only to pick one of them.
-  virtual bool is_searching() const { return false; }
+  /// Whether its client may take any number of messages without acknowledging them.
+  virtual bool is_unbounded() const { return false; }
   /// Whether it acknowledges a deleted message without telling its client.
   virtual bool skips_deleted() const { return false; }
   /// Whether it could pass a message on now.
@@ -43,11 +45,16 @@ inline constexpr std::uint64_t queue_age_ms_max = 30'000;
 
 class inbox_consumers {
 public:
-  explicit inbox_consumers(account_context& context) : context_{context} {}
+  inbox_consumers(account_context& context, const inbox_readers& readers) : context_{context}, readers_{readers} {}
 
   void add(const consumer_ptr& consumer) { members_.try_emplace(consumer.get(), member{consumer}); }
   bool remove(const inbox_consumer* consumer);
   bool is_empty() const { return members_.empty(); }
+  std::set<std::string> reader_names() const;
+  /// Whether give() would pass it on.
+  bool needs(const inbox_consumer& consumer, const received& message) const;
+  /// Whether a consumer has it, and will soon acknowledge it or leave.
+  bool holds(const message_id& id) const;
 
   /// A consumer gets the matching messages that it has not had.
   void give(const inbox_consumer* to, const std::vector<received_ptr>& messages);
@@ -57,15 +64,16 @@ public:
   void give_progress(const std::vector<std::string>& events);
   /// The message may be given again.
   void forget(const inbox_consumer* of, const message_id& id);
-  void forget(const message_id& id);
+  void forget(const std::string& reader, const message_id& id);
+  void forget(const message_id& id, bool is_settled);
   void forget_all();
 
   enum class demand : std::uint8_t { none, more, pause };
   demand find_demand();
   /// Call it every few seconds.
   void limit_queue_age();
-  /// True: the inbox must be read again for a consumer that was suspended.
-  bool resume_ready();
+  /// Returns the consumers that were suspended and can continue.
+  std::vector<consumer_ptr> resume_ready();
 
   void seek_end(const inbox_consumer* consumer);
   bool seeks_end() const;
@@ -85,13 +93,12 @@ private:
   };
   static void begin_lag(member& state, wall_ms now);
   static bool keeps_queue(const member& state);
-  void report_overlap(const std::vector<received_ptr>& messages);
   void report_missed() const;
 
   account_context& context_;
+  const inbox_readers& readers_;
   std::map<const inbox_consumer*, member> members_;
   std::set<const inbox_consumer*> suspended_;
-  bool has_reported_overlap_ = false;
   std::map<const inbox_consumer*, bool> seeking_; // true: the last step has started after it has asked
 };
 

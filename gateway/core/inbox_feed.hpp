@@ -12,7 +12,9 @@ class inbox_feed final : public inbox_consumer {
 public:
   explicit inbox_feed(std::size_t capacity, bool is_stream = false) : capacity_{capacity}, is_stream_{is_stream} {}
 
+  const std::string& reader() const override { return http_reader; }
   bool matches(const received&) const override { return true; }
+  bool is_unbounded() const override { return is_stream_; }
   void take(std::vector<received_ptr> messages) override {
     count_ += messages.size();
     for (const auto& each : messages)

@@ -13,7 +13,9 @@ constexpr std::size_t cache_bytes_max = 4 << 20;
 /// A message may be erased or expire at the node, so a copy must not be handed out much later. The documented
 /// 10 s are this time in the connection, this time in the cache, and 2 s in an HTTP request.
 constexpr std::chrono::seconds cache_lifetime{4};
-constexpr std::chrono::seconds receiver_keep_alive_period{10};
+constexpr std::chrono::seconds receiver_keep_alive_period{10}, inbox_tick_period{5};
+/// Saving costs a flush and a round trip, which would delay the next message. The readers' positions do not wait.
+constexpr std::chrono::milliseconds history_save_period{50};
 
 std::chrono::milliseconds receiver_idle_max() {
   return std::chrono::milliseconds{test_value("SIGNET_TEST_RECEIVER_IDLE_MS", 60'000)};
@@ -30,26 +32,33 @@ bool ignores_message(const account_config& account, const received& what) {
 } // namespace
 
 inbox_window::inbox_window(account_context& context)
-    : context_{context}, consumers_{context}, stored_{context}, sought_{stored_.all()},
+    : context_{context}, readers_{context}, consumers_{context, readers_},
+      unsettled_{context, readers_, consumers_, std::bind_front(&inbox_window::on_removed, this)}, sought_{context},
       outstanding_gauge_{context.shared.counts.messages_unacknowledged},
       unsaved_gauge_{context.shared.counts.acknowledgements_queued} {}
+
+void inbox_window::add(const consumer_ptr& consumer) {
+  consumers_.add(consumer);
+  readers_.note_active(consumer->reader());
+}
 
 void inbox_window::add_from_start(const consumer_ptr& consumer) {
   add(consumer);
   must_follow_progress_ = must_follow_progress_ || consumer->wants_progress();
-  settle_acknowledged();
+  take_answers();
   // The settings may have changed, and a message is discarded only while it is read.
   const auto is_ignored = [&](const received_ptr& each) { return ignores_message(*context_.config, *each); };
   if (context_.now() > cache_expires_ || std::ranges::any_of(cache_, is_ignored))
     drop_cache();
-  if (is_cache_complete_)
-    return consumers_.give(consumer.get(), {cache_.begin(), cache_.end()});
-  read_again();
+  if (const auto [first, is_cached] = unsettled_.find_needed(*consumer, cache_); !is_cached)
+    read_again(first);
+  else
+    consumers_.give(consumer.get(), {cache_.begin(), cache_.end()});
 }
 
-void inbox_window::read_again() {
+void inbox_window::read_again(std::uint64_t from) {
   drop_cache();
-  is_cache_complete_ = must_rewind_ = true;
+  rewind_from_ = std::min({from, rewind_from_.value_or(from), unsettled_.next_position()});
 }
 
 void inbox_window::offer_again(const consumer_ptr& consumer, const message_id& id) {
@@ -58,102 +67,109 @@ void inbox_window::offer_again(const consumer_ptr& consumer, const message_id& i
 }
 
 void inbox_window::remove(const inbox_consumer* consumer) {
-  if (consumers_.remove(consumer))
-    last_used_ = context_.now();
-}
-
-void inbox_window::acknowledge_with_commit(const message_id& id, bool may_be_unread) {
-  const bool is_known = outstanding_.contains(id) || to_save_.contains(id) || saving_.contains(id);
-  if (!is_known && !may_be_unread) // another consumer was first
+  const auto reader = consumer->reader();
+  if (!consumers_.remove(consumer))
     return;
-  stored_.add(id);
-  is_known ? acknowledge(id) : void(sought_.insert(id));
+  last_used_ = context_.now();
+  readers_.note_active(reader);
 }
 
-void inbox_window::acknowledge_durably(const std::vector<message_id>& ids, std::function<void(const status&)> then) {
+void inbox_window::seek(const std::string& reader, const message_id& id) {
+  sought_.add(id, reader);
+  if (const auto first = readers_.first_set_aside(reader); first != UINT64_MAX)
+    read_again(first);
+}
+
+void inbox_window::acknowledge_with_commit(const std::string& reader, const message_id& id, bool may_be_unread) {
+  needs_commit_ = true;
+  if (unsettled_.contains(id))
+    acknowledge(reader, id);
+  else if (may_be_unread && !to_save_.contains(id) && !saving_.contains(id))
+    seek(reader, id);
+}
+
+void inbox_window::acknowledge_durably(const std::string& reader, const std::vector<message_id>& ids,
+                                       std::function<void(const status&)> then) {
   constexpr std::size_t waiters_max = 1'024;
   if (waiters_.size() >= waiters_max)
     return then(fail(ec::overloaded, "another consumer of this account is not taking its messages"));
   auto& added = waiters_.emplace_back(waiter{{}, std::move(then)});
-  for (const auto& each : ids) {
-    if (!outstanding_.contains(each) && !to_save_.contains(each))
-      sought_.insert(added.sought.emplace_back(each));
-    settle(each);
-    // The message may have been deleted since the client read it. Its id then has a position.
-    const auto reference = outstanding_.lower_bound(each);
-    if (value(each.second) == 0 && reference != outstanding_.end() && reference->first == each.first)
-      settle(message_id{*reference});
-  }
+  for (const auto& each : ids)
+    if (const auto known = unsettled_.find(each))
+      acknowledge(reader, *known);
+    else if (!to_save_.contains(each))
+      seek(reader, added.sought.emplace_back(each));
   last_used_ = context_.now();
 }
 
 bool inbox_window::is_ready(const waiter& which) {
-  if (is_cursor_behind_ && wants_messages())
-    return false;
-  return std::ranges::none_of(which.sought, [&](const message_id& each) { return sought_.contains(each); });
+  return which.commit && context_.is_durable(*which.commit) && !(is_cursor_behind_ && wants_messages());
 }
 
-void inbox_window::settle(const message_id& id) {
-  if (outstanding_.erase(id) == 0)
-    return;
-  expiring_.erase(id);
-  ++context_.shared.counts.messages_acknowledged;
-  to_save_.insert(id);
-  consumers_.forget(id);
+void inbox_window::on_removed(const message_id& id, bool is_settled) {
+  (is_settled ? to_save_ : to_set_aside_).insert(id);
+  generation_ += is_settled ? 0 : 1;
   if (const auto cached = std::ranges::find(cache_, id, &received::id); cached != cache_.end()) {
     cache_bytes_ -= (*cached)->size_bytes();
     cache_.erase(cached);
   }
-  is_cache_complete_ = is_cache_complete_ || outstanding_.empty();
 }
 
 void inbox_window::drop_cache() {
-  is_cache_complete_ = is_cache_complete_ && cache_.empty();
   cache_.clear();
   cache_bytes_ = 0;
 }
 
-void inbox_window::settle_acknowledged() {
-  for (const auto& each : std::exchange(to_settle_, {}))
-    settle(each);
+void inbox_window::take_answers() {
+  for (const auto& [reader, id, declines] : std::exchange(answers_, {}))
+    declines ? unsettled_.decline(id, reader) : unsettled_.acknowledge(id, reader);
 }
 
-/// A subscriber would skip these when it next connects. Until then, they would hold the cursor.
-void inbox_window::settle_expired() {
-  if (expiring_.empty() || !consumers_.skips_deleted())
-    return;
-  for (const auto& [id, expires] : expiring_) {
-    if (context_.now() <= expires)
-      continue;
-    ++context_.shared.counts.messages_unreadable;
-    log_warning("message_unreadable", context_.subject(), " message=" + id_text(id) + log_field("reason", "gone"));
-    acknowledge(id);
-  }
-  settle_acknowledged();
+void inbox_window::expire_readers() {
+  readers_.expire(
+      [connected = consumers_.reader_names()](const std::string& name) { return connected.contains(name); });
 }
+
+void inbox_window::save() {
+  take_answers();
+  if (readers_.take_change()) {
+    unsettled_.review();
+    const auto first = readers_.first_set_aside(every_reader);
+    must_review_ = must_review_ || (readers_.has_taken() && (first != UINT64_MAX || !has_read_));
+    if (must_review_ && first != UINT64_MAX)
+      read_again(first);
+  }
+  unsettled_.raise_floor();
+  const bool is_awaited = std::exchange(needs_commit_, false) || !waiters_.empty();
+  context_.add_changes(readers_.save(), is_awaited);
+  for (auto& each : waiters_)
+    if (!each.commit && std::ranges::none_of(each.sought, [&](const message_id& id) { return sought_.contains(id); }))
+      each.commit = context_.commit_everything();
+}
+
+bool inbox_window::seeks_end() const { return !sought_.is_empty() || is_cursor_behind_ || must_review_; }
 
 bool inbox_window::wants_messages() {
   using enum inbox_consumers::demand;
   const auto demand = consumers_.find_demand();
-  return !context_.shared.is_stopping && demand != pause && (demand == more || !sought_.empty() || is_cursor_behind_);
+  return !context_.shared.is_stopping && demand != pause && (demand == more || seeks_end());
 }
 
 void inbox_window::advance() {
-  settle_acknowledged();
   while (is_connected_ && context_.is_due(next_tick_))
     tick();
-  if (consumers_.resume_ready())
-    read_again();
-  outstanding_gauge_.set(outstanding_.size());
+  for (const auto& each : consumers_.resume_ready())
+    add_from_start(each);
+  save();
+  outstanding_gauge_.set(unsettled_.size());
   unsaved_gauge_.set(to_save_.size() + saving_.size());
   track_pause();
   if (is_running_ || !context_.is_due(retry_at_))
     return;
-  const bool must_save =
-      !to_save_.empty() || std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
+  const bool must_save = (!to_save_.empty() && context_.is_due(next_save_)) ||
+                         std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
   const bool must_run = must_save || (is_connected_ && context_.is_due(next_keep_alive_));
-  const bool may_read = !is_idle_ || must_rewind_ || must_follow_progress_ || consumers_.seeks_end() ||
-                        !sought_.empty() || is_cursor_behind_;
+  const bool may_read = !is_idle_ || rewind_from_ || must_follow_progress_ || consumers_.seeks_end() || seeks_end();
   if (const bool wants = (must_run || may_read) && wants_messages(); wants || must_run)
     start_step(wants);
 }
@@ -183,17 +199,23 @@ void inbox_window::start_step(bool wants) {
   is_idle_ = false;
   for (auto& each : std::exchange(waiters_, {}))
     (is_ready(each) ? waiters_in_step_ : waiters_).push_back(std::move(each));
-  saving_ = std::exchange(to_save_, {});
-  read_request request{saving_, std::exchange(must_rewind_, false)};
+  if (!to_save_.empty() && (context_.now() >= next_save_ || !waiters_in_step_.empty() || rewind_from_)) {
+    saving_ = std::exchange(to_save_, {});
+    next_save_ = context_.now() + history_save_period;
+  }
+  read_request request{saving_, std::exchange(to_set_aside_, {}), std::exchange(rewind_from_, std::nullopt)};
+  if (request.rewinds_from) // from here on, the window expects these messages again
+    unsettled_.note_rewind(*request.rewinds_from);
   request.discards_waiting = wants && has_paused_too_long();
   request.wants_messages = wants;
   request.wants_progress = consumers_.wants_progress();
   must_follow_progress_ = false;
   if (request.discards_waiting)
     pause_ = {};
-  request.finds_end = wants && (consumers_.seeks_end() || !sought_.empty() || is_cursor_behind_);
+  request.finds_end = wants && (consumers_.seeks_end() || seeks_end());
+  reviews_in_step_ = request.finds_end && must_review_;
   if (request.finds_end) {
-    sought_in_step_ = sought_;
+    sought_in_step_ = sought_.ids();
     consumers_.begin_search();
   }
   context_.out.read(std::move(request));
@@ -206,11 +228,14 @@ void inbox_window::finish_step(read_result done) {
   is_cursor_behind_ = done.is_cursor_behind;
   next_keep_alive_ = context_.now() + receiver_keep_alive_period;
   finish_saving(done.acknowledged);
+  if (done.start && !take_start(*done.start))
+    return;
   if (!done.progress.empty())
     consumers_.give_progress(done.progress);
   take_messages(done.messages);
-  keep_late_replies(context_, done.messages);
-  if (!done.read || (done.is_at_end && !must_rewind_))
+  for (const auto& each : keep_late_replies(context_, done.messages))
+    acknowledge(clean_reader, each);
+  if (!done.read || (done.is_at_end && !rewind_from_))
     report_end(done.read);
   sought_in_step_.clear();
   failures_ = done.read ? 0 : failures_ + 1;
@@ -218,9 +243,22 @@ void inbox_window::finish_step(read_result done) {
     note_failure(done.read.error());
 }
 
+/// False: the positions have changed, and the receiver starts again.
+bool inbox_window::take_start(const inbox_start& start) {
+  if (readers_.take_history(start.history) && has_read_) {
+    close_receiver();
+    retry_at_ = context_.now() + std::chrono::milliseconds{100};
+    return false;
+  }
+  has_read_ = true;
+  readers_.raise_floor(start.acknowledged + 1);
+  return true;
+}
+
 void inbox_window::finish_saving(const status& how) {
-  for (const auto& each : std::exchange(saving_, {}))
-    how ? stored_.remove(each) : void(to_save_.insert(each));
+  if (!how)
+    to_save_.merge(saving_);
+  saving_.clear();
   for (auto& each : std::exchange(waiters_in_step_, {})) {
     if (how && is_cursor_behind_ && wants_messages())
       waiters_.push_back(std::move(each));
@@ -230,91 +268,87 @@ void inbox_window::finish_saving(const status& how) {
 }
 
 void inbox_window::note_failure(const error& why) {
-  if (outstanding_.size() >= test_value("SIGNET_TEST_UNACKNOWLEDGED_MAX", client_core::inbox::unacknowledged_max))
-    log_warning("too_many_unacknowledged", context_.subject(),
-                log_field("next", "acknowledge the inbox with QoS 1 or over HTTP, or discard a sender's messages with "
-                                  "signet gateway set --ignore from/SENDER/#"));
-  else
-    log_warning("receiving_stalled", context_.subject(), log_field("reason", render(why)));
+  log_cluster_problem("receiving_stalled", context_.subject(), why);
   retry_at_ = context_.now() + retry_delay(why, failures_, context_.shared.random);
   if (client_core::is_login_denied(why)) // the identity may have new keys
     close_receiver();
-  sought_.clear();
-  std::ranges::set_difference(stored_.all(), to_save_, std::inserter(sought_, sought_.end()));
 }
 
 void inbox_window::close_receiver() {
   context_.out.close_receiver();
-  is_connected_ = is_idle_ = is_cursor_behind_ = false;
-  generation_ += outstanding_.empty() ? 0 : 1;
-  outstanding_.clear();
-  expiring_.clear();
+  take_answers();
+  is_connected_ = is_idle_ = is_cursor_behind_ = has_read_ = false;
+  generation_ += unsettled_.size() == 0 ? 0 : 1;
+  unsettled_.clear();
   to_save_.clear();
+  to_set_aside_.clear();
+  rewind_from_.reset();
   drop_cache();
-  is_cache_complete_ = true;
   consumers_.forget_all();
 }
 
-/// A message that was deleted after a client had read it comes with a position in its id.
-bool inbox_window::take_sought(const message_id& id) {
-  const message_id before_deletion{id.first, {}};
-  if (id == before_deletion || sought_.erase(before_deletion) == 0)
-    return sought_.erase(id) > 0;
-  stored_.remove(before_deletion);
-  return true;
+void inbox_window::take_message(const received& message) {
+  if (message.may_become_readable() && !unsettled_.contains(message.id))
+    log_warning("message_key_missing", context_.subject(),
+                " message=" + id_text(message.id) +
+                    log_field("next", "it stays in the inbox; restore a newer backup and restart, or discard it with "
+                                      "DELETE /v1/inbox/ID?all=true"));
+  to_set_aside_.erase(message.id);
+  unsettled_.add(message);
+  // A message that was deleted after a client had read it comes with a position in its id.
+  for (const auto& id : {message.id, message_id{message.id.first, {}}})
+    for (const auto& reader : sought_.take(id)) {
+      needs_commit_ = true;
+      unsettled_.acknowledge(message.id, reader);
+    }
+  if (unsettled_.contains(message.id) && ignores_message(*context_.config, message)) {
+    ++context_.shared.counts.messages_ignored;
+    unsettled_.settle(message.id);
+  }
 }
 
 void inbox_window::take_messages(std::vector<received_ptr> messages) {
-  std::erase_if(messages, [&](const received_ptr& each) {
-    if (to_save_.contains(each->id))
-      return true;
-    if (outstanding_.insert(each->id).second && each->may_become_readable())
-      log_warning(
-          "message_key_missing", context_.subject(),
-          " message=" + id_text(each->id) +
-              log_field(
-                  "next",
-                  "it stays in the inbox; restore a newer backup and restart, or discard it with DELETE /v1/inbox/ID"));
-    if (each->expires != deadline::max())
-      expiring_.emplace(each->id, each->expires);
-    const bool is_ignored = ignores_message(*context_.config, *each);
-    if (!take_sought(each->id) && !is_ignored)
-      return false;
-    context_.shared.counts.messages_ignored += is_ignored ? 1 : 0;
-    settle(each->id);
-    return true;
-  });
-  if (must_rewind_ || messages.empty())
-    return;
-  if (cache_bytes_ > cache_bytes_max)
-    drop_cache();
-  if (cache_.empty())
-    cache_expires_ = context_.now() + cache_lifetime;
-  for (const auto& each : messages) {
-    cache_.push_back(each);
-    cache_bytes_ += each->size_bytes();
+  for (const auto& each : messages)
+    take_message(*each);
+  std::erase_if(messages, [&](const received_ptr& each) { return !unsettled_.contains(each->id); });
+  if (!rewind_from_ && !messages.empty()) {
+    if (cache_bytes_ > cache_bytes_max ||
+        (!cache_.empty() && cache_.back()->message.position >= messages.front()->message.position))
+      drop_cache();
+    if (cache_.empty())
+      cache_expires_ = context_.now() + cache_lifetime;
+    for (const auto& each : messages) {
+      cache_.push_back(each);
+      cache_bytes_ += each->size_bytes();
+    }
+    consumers_.give_to_all(messages);
   }
-  consumers_.give_to_all(messages);
+  unsettled_.limit_memory();
 }
 
 void inbox_window::report_end(const status& how) {
-  for (const auto& each : sought_in_step_)
-    if (how && sought_.erase(each) > 0)
-      stored_.remove(each);
-  if (!how)
+  if (how) {
+    for (const auto& each : sought_in_step_)
+      sought_.take(each);
+    must_review_ = must_review_ && !reviews_in_step_;
+  } else {
     for (const auto& each : std::exchange(waiters_, {}))
       each.then(how);
+  }
   consumers_.report_end(how);
 }
 
 void inbox_window::tick() {
   const auto now = context_.now();
-  next_tick_ = now + std::chrono::seconds{5};
+  next_tick_ = now + inbox_tick_period;
   consumers_.limit_queue_age();
-  settle_expired();
+  if (consumers_.skips_deleted())
+    unsettled_.settle_expired();
+  if (!consumers_.is_empty() || now < last_used_ + inbox_tick_period)
+    unsettled_.discard_unwanted(false);
   if (now > cache_expires_)
     drop_cache();
-  const bool has_work = is_running_ || is_cursor_behind_ || !waiters_.empty() || !to_save_.empty() || !sought_.empty();
+  const bool has_work = is_running_ || seeks_end() || !waiters_.empty() || !to_save_.empty();
   if (consumers_.is_empty() && !has_work && now > last_used_ + receiver_idle_max())
     close_receiver();
 }

@@ -4,7 +4,8 @@
 
 namespace signet::gateway {
 
-void keep_late_replies(account_context& context, std::span<const received_ptr> messages) {
+std::vector<message_id> keep_late_replies(account_context& context, std::span<const received_ptr> messages) {
+  std::vector<message_id> unwanted;
   const auto& account = *context.config;
   for (const auto& each : messages) {
     const auto request = link::parse(each->message.reply_to);
@@ -15,9 +16,14 @@ void keep_late_replies(account_context& context, std::span<const received_ptr> m
                           message_json(account, *each)};
     };
     const auto name = request_key_name(account, each->author, *request);
-    for (auto& row : plan_late_reply(context.shared.disk.read(), account.id, name, reply))
-      context.put(row.where, std::move(row.key), std::move(row.value));
+    const auto txn = context.shared.disk.read();
+    const auto stored = find_key(txn, account.id, name, context.wall());
+    if (stored && !stored->is_damaged && stored->fingerprint.is_zero())
+      unwanted.push_back(each->id);
+    else if (stored)
+      context.add_changes(plan_late_reply(txn, account.id, name, reply), true);
   }
+  return unwanted;
 }
 
 } // namespace signet::gateway

@@ -7,6 +7,7 @@ namespace signet::gateway {
 
 /// Call it with all messages that are read, after the consumers have had them. A request that is stored meanwhile then
 /// gets its reply either from its waiter or from here.
-void keep_late_replies(account_context& context, std::span<const received_ptr> messages);
+/// Returns the replies to hooks and callbacks, which nobody will fetch.
+std::vector<message_id> keep_late_replies(account_context& context, std::span<const received_ptr> messages);
 
 } // namespace signet::gateway

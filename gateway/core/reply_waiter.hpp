@@ -17,7 +17,7 @@ public:
   bool matches(const received& message) const override;
   void take(std::vector<received_ptr> messages) override;
   bool is_full() const override { return false; }
-  bool is_searching() const override { return true; }
+  const std::string& reader() const override { return every_reader; }
 
 private:
   const permalink from_;

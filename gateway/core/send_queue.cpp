@@ -1,5 +1,7 @@
 #include "gateway/core/send_queue.hpp"
 
+#include "actors/supervision/backoff.hpp"
+
 #include <spdlog/spdlog.h>
 
 namespace signet::gateway {
@@ -31,8 +33,7 @@ send_queue::send_queue(account_context& context)
 std::optional<std::uint64_t> send_queue::repeat(const deduplication_key& key, const callback& on_outcome) {
   const auto in_progress = pending_keys_.find(key.name);
   const bool is_pending = in_progress != pending_keys_.end();
-  const auto accepted =
-      is_pending ? std::nullopt : find_key(context_.shared.disk.read(), context_.config->id, key.name, context_.wall());
+  const auto accepted = is_pending ? std::nullopt : find_accepted(key.name);
   if (!is_pending && !accepted)
     return std::nullopt;
   const bool is_damaged = accepted && accepted->is_damaged;
@@ -64,8 +65,33 @@ std::optional<std::uint64_t> send_queue::repeat(const deduplication_key& key, co
 }
 
 bool send_queue::knows_key(const std::string& name) const {
-  return pending_keys_.contains(name) ||
-         find_key(context_.shared.disk.read(), context_.config->id, name, context_.wall());
+  return pending_keys_.contains(name) || find_accepted(name);
+}
+
+std::optional<accepted_key> send_queue::find_accepted(const std::string& name) const {
+  const auto& disk = context_.shared.disk;
+  // In this order, because a key leaves the first when it is visible in the second.
+  const auto recent = disk.accepted_keys.find(context_.config->id, name);
+  return recent ? recent : find_key(disk.read(), context_.config->id, name, context_.wall());
+}
+
+void send_queue::note_restore(wall_ms time) {
+  const auto txn = context_.shared.disk.read();
+  const auto reviewed = find_row(txn, table::restores, context_.key({}));
+  if (restore_ == time || (reviewed && row_reader{*reviewed}.number() == value(time)) ||
+      !txn.last_with_prefix(table::lanes, context_.key({})))
+    return;
+  restore_ = time;
+  review_at_ = {};
+  reviews_ = 0;
+}
+
+void send_queue::finish_review(bool is_complete) {
+  using namespace std::chrono_literals;
+  if (is_complete && review_at_ == deadline::max()) // otherwise another restore has come meanwhile
+    context_.put(table::restores, context_.key({}), to_bytes(big_endian(value(*std::exchange(restore_, {})))));
+  else if (review_at_ == deadline::max())
+    review_at_ = context_.now() + supervision::backoff_delay({2s, 60s, 1s}, ++reviews_, context_.shared.random);
 }
 
 std::uint64_t send_queue::submit(submission message, const std::optional<deduplication_key>& key, callback on_outcome) {
@@ -106,10 +132,15 @@ void send_queue::advance() {
   track_waiting();
   if (running_)
     return;
-  if (!has_unfinished_ && !has_in_flight_ && queued_.empty())
+  const bool must_review = restore_ && !context_.shared.is_stopping && context_.is_due(review_at_);
+  if (must_review && !has_unfinished_ && !has_in_flight_) {
+    review_at_ = deadline::max();
+    start({send_request::kind::review});
+  } else if (!has_unfinished_ && !has_in_flight_ && queued_.empty()) {
     maintain_connection();
-  else if (context_.is_due(retry_at_))
+  } else if (context_.is_due(retry_at_)) {
     start_round();
+  }
 }
 
 /// A round that has not failed yet counts too, because it waits long for nodes that hang.
@@ -151,7 +182,10 @@ void send_queue::start_round() {
 
 void send_queue::finish_round(send_round round) {
   next_keep_alive_ = context_.now() + sender_keep_alive_period;
-  if (std::exchange(running_, std::nullopt).value() != send_request::kind::send)
+  const auto kind = std::exchange(running_, std::nullopt).value();
+  if (kind == send_request::kind::review)
+    finish_review(!round.stalled && !round.has_lost_messages);
+  else if (kind != send_request::kind::send)
     return;
   last_round_ = context_.now();
   has_in_flight_ = round.has_in_flight;
@@ -166,13 +200,13 @@ void send_queue::finish_round(send_round round) {
   if (round.outcomes.empty() && !queued_.empty())
     return;
   if (std::exchange(failures_, 0) > 0)
-    spdlog::info("sending_resumed{}", context_.subject());
+    log_frequent("sending_resumed", {}, context_.subject(), false);
   waiting_since_.reset();
 }
 
 void send_queue::note_stall(const error& why) {
   ++failures_;
-  log_warning("sending_stalled", context_.subject(), log_field("reason", render(why)));
+  log_cluster_problem("sending_stalled", context_.subject(), why);
   stall_reason_ = render(why);
   exclusion_.reset();
   if (why.code == ec::banned || why.code == ec::not_invited) {

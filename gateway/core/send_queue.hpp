@@ -27,6 +27,9 @@ public:
   /// The last failure, for the end of an error's text. It is empty unless is_stalled().
   std::string stall_cause() const { return is_stalled() ? ". The cause: " + stall_reason_ : ""; }
 
+  /// Sends the messages again that this restore of the cluster has lost, unless that was done before.
+  void note_restore(wall_ms time);
+
   /// Starts a round if one is due.
   void advance();
   void finish_round(send_round round);
@@ -37,6 +40,8 @@ private:
     callback first;
     std::vector<callback> repeats{};
   };
+  std::optional<accepted_key> find_accepted(const std::string& name) const;
+  void finish_review(bool is_complete);
   void start_round();
   void maintain_connection();
   void start(send_request request);
@@ -51,6 +56,9 @@ private:
   std::unordered_map<std::uint64_t, pending> pending_;
   std::map<std::string, std::pair<std::uint64_t, digest>> pending_keys_;
   std::optional<send_request::kind> running_;
+  std::optional<wall_ms> restore_; // whose losses must be reviewed
+  deadline review_at_{};
+  std::uint64_t reviews_ = 0;
   bool is_connected_ = false, has_in_flight_ = false;
   bool has_unfinished_ = false; // signed messages wait in a lane, or the last attempt to connect has failed
   std::uint64_t failures_ = 0;

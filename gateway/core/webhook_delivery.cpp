@@ -7,8 +7,10 @@ namespace signet::gateway {
 void webhook_delivery::configure() {
   leave_inbox();
   failures_ = 0;
-  if (!context_.config->settings.webhook_url.empty())
-    joins_at_ = context_.now();
+  if (context_.config->settings.webhook_url.empty())
+    return inbox_.readers().follow(webhook_reader, {});
+  inbox_.readers().follow(webhook_reader, {"#"});
+  joins_at_ = context_.now();
 }
 
 void webhook_delivery::leave_inbox() {
@@ -41,7 +43,7 @@ void webhook_delivery::finish(const std::optional<webhook_failure>& failure) {
   using namespace std::chrono_literals;
   const auto message = std::exchange(posted_, nullptr);
   if (!failure && !message->may_become_readable()) {
-    inbox_.acknowledge(message->id);
+    inbox_.acknowledge(webhook_reader, message->id);
     failures_ = 0;
   }
   const bool has_new_settings = joins_at_ || context_.config->settings.webhook_url.empty();

@@ -16,6 +16,7 @@ public:
   void advance();
   void finish(const std::optional<webhook_failure>& failure);
 
+  const std::string& reader() const override { return webhook_reader; }
   bool matches(const received&) const override { return true; }
   void take(std::vector<received_ptr> messages) override;
   bool is_full() const override { return !queued_.empty(); }

@@ -34,7 +34,7 @@ void acknowledge_stored_reply(const exchange& at, const send_answer& answer) {
   if (answer.fresh || answer.sent.reply.empty())
     return;
   if (const auto id = parse_message_id(read_json<reply_fields>(parse_json(answer.sent.reply)).id))
-    at.post(input::messages_acknowledged{{*id}, std::make_shared<handoff<status>>()});
+    at.post(input::messages_acknowledged{{*id}, std::make_shared<handoff<status>>(), true});
 }
 
 void respond_to_call(const exchange& at, const send_answer& answer, const outcome_responder& respond) {
@@ -90,7 +90,7 @@ status call_actor(const exchange& at, const actor_call& call, const outcome_resp
       {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(call.request), {}, 0, {}}};
   at.post(input::send_submitted{pending, message, call.key});
   return await_answer(at, pending, call.key, call.wait).transform([&](const send_answer& answer) {
-    if (call.is_kept_open && answer.sent.reply.empty())
+    if (answer.has_waited && answer.sent.reply.empty())
       remember_request(at, call, answer.sent, *pending);
     respond_to_call(at, answer, respond);
   });

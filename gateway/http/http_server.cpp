@@ -85,6 +85,20 @@ void http_server::accept_one(const listener& at) {
   threads_.run([this, socket, uses_tls = at.uses_tls, from] { serve(socket->get(), uses_tls, from); });
 }
 
+result<descriptor> http_server::adopt(const std::string& address) {
+  boost::system::error_code invalid;
+  const auto from = boost::asio::ip::make_address(address, invalid);
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return fail_with_errno("cannot accept a forwarded connection", errno);
+  descriptor theirs{ends[0]};
+  const auto socket = std::make_shared<descriptor>(ends[1]);
+  if (invalid || entrance_.enter(from) != door::answer::welcome)
+    return fail(ec::overloaded, "there are too many HTTP connections");
+  threads_.run([this, socket, from] { serve(socket->get(), false, from); });
+  return theirs;
+}
+
 void http_server::serve(int socket, bool uses_tls, const boost::asio::ip::address& from) {
   bool has_logged_in = false;
   const client peer{from.to_string(), [&] {

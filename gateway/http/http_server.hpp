@@ -30,6 +30,8 @@ public:
   /// For the connections from now on. Any thread.
   void set_certificate(std::shared_ptr<const tls_context> certificate) { certificate_ = std::move(certificate); }
   void start();
+  /// Returns a socket on which it serves a client with this address, without TLS. Any thread.
+  result<descriptor> adopt(const std::string& address);
   /// Ends all connections, and waits for their fibers.
   void stop();
   std::size_t connections() const { return entrance_.connections(); }

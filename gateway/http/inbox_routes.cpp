@@ -80,8 +80,11 @@ status read_inbox(const exchange& at, const std::string&) {
 
 status acknowledge_messages(const exchange& at, const std::string& ids) {
   constexpr std::size_t ids_max = 200;
-  if (auto known = at.request.allow_parameters({}); !known)
+  if (auto known = at.request.allow_parameters({"all"}); !known)
     return known;
+  const bool is_for_all = at.request.query.contains("all");
+  if (is_for_all && at.request.parameter("all") != "true")
+    return fail(ec::configuration, "the parameter all must be true; leave it out to acknowledge only for HTTP clients");
   std::vector<message_id> parsed;
   for (std::size_t begin = 0; begin <= ids.size();) {
     const auto end = std::min(ids.find(',', begin), ids.size());
@@ -92,7 +95,7 @@ status acknowledge_messages(const exchange& at, const std::string& ids) {
     begin = end + 1;
   }
   const auto done = std::make_shared<handoff<status>>();
-  at.post(input::messages_acknowledged{parsed, done});
+  at.post(input::messages_acknowledged{parsed, done, is_for_all});
   const auto saved = done->take(in(cluster_timeout), [&] { return at.is_wanted(); });
   return saved.value_or(fail(ec::io, "the inbox was not read in time"))
       .transform_error(cluster_unavailable)

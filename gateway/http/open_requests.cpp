@@ -17,16 +17,24 @@ std::optional<accepted_key> find_stored_key(const exchange& at, const std::strin
 } // namespace
 
 void remember_request(const exchange& at, const actor_call& call, const send_outcome& sent, pending_send& pending) {
-  const auto key = key_of_request(at, call, sent.link);
+  auto key = key_of_request(at, call, sent.link);
+  if (!call.is_kept_open)
+    key.fingerprint = {};
   const auto& account = *at.user.config;
   if (find_stored_key(at, key.name))
     return;
   at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
     if (!find_key(txn, account.id, key.name, {}))
-      put_key(txn, account.id, key.name, {key.fingerprint, sent.link, sent.is_private}, open_request_lifetime);
+      put_key(txn, account.id, key.name, {key.fingerprint, sent.link, sent.is_private},
+              call.is_kept_open ? open_request_lifetime : idempotency_key_lifetime);
   });
-  if (const auto reply = pending.reply.poll().value_or(nullptr))
+  const auto reply = pending.reply.poll().value_or(nullptr);
+  if (reply && call.is_kept_open) {
     keep_reply(at, key, *reply, message_json(account, *reply));
+    at.shared.disk->flush();
+  } else if (reply) {
+    at.post(input::reply_delivered{reply->id});
+  }
 }
 
 result<deduplication_key> find_request(const exchange& at, const actor_call& call, const std::string& id) {

@@ -128,6 +128,8 @@ bool answer_secret_url(const route_services& with, http_connection& connection, 
 
 void answer_request(const route_services& with, http_connection& connection, const http_request& request,
                     const http_server::client& from) {
+  if (!with.shared.disk->is_current())
+    return connection.respond_with_problem({ec::unavailable, "the gateway has lost the cluster; try again"});
   if (answer_without_login(with, connection, request) || answer_secret_url(with, connection, request, from))
     return;
   const auto& path = request.path;

@@ -25,10 +25,10 @@ result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& p
 } // namespace
 
 void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
-  at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
-    put_reply(txn, at.user.config->id, key.name,
-              {id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json});
-  });
+  at.shared.disk->write(
+      [account = at.user.config->id, name = key.name,
+       stored = stored_reply{id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json}](
+          storage::write_txn& txn) { put_reply(txn, account, name, stored); });
 }
 
 bool is_key_known(const exchange& at, const std::string& name) {
@@ -47,7 +47,8 @@ result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pen
       out.fresh = pending->reply.take(in(wait), [&] { return at.is_wanted(); }).value_or(nullptr);
     if (out.fresh)
       out.sent.reply = message_json(*at.user.config, *out.fresh);
-    if (out.fresh && key)
+    out.is_stored = out.fresh && key;
+    if (out.is_stored)
       keep_reply(at, *key, *out.fresh, out.sent.reply);
     return out;
   });
@@ -55,8 +56,11 @@ result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pen
 
 void respond_with_reply(const exchange& at, const send_answer& answer, const std::function<bool()>& respond) {
   const bool is_wanted = at.is_wanted();
-  if (respond() && answer.fresh && is_wanted)
-    at.post(input::reply_delivered{answer.fresh->id});
+  if (!respond() || !answer.fresh || !is_wanted)
+    return;
+  // Until the stored reply is durable, a repeat of the request finds it in the inbox.
+  auto acknowledge = [handle = at.user.handle, id = answer.fresh->id] { handle->post(input::reply_delivered{id}); };
+  answer.is_stored ? at.shared.disk->when_durable(acknowledge) : acknowledge();
 }
 
 bool respond_accepted(const exchange& at, const permalink& recipient, const send_answer& answer) {

@@ -8,13 +8,14 @@ namespace signet::gateway {
 /// Whether a message with this key is accepted or in progress.
 bool is_key_known(const exchange& at, const std::string& name);
 
-/// A repeat of the request gets the same reply, although it is acknowledged.
+/// A repeat of the request gets the same reply, although it is acknowledged. It does not wait for the store.
 void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json);
 
 struct send_answer {
   send_outcome sent; ///< its `reply` is JSON, or empty if none has come
   bool has_waited = false;
-  received_ptr fresh{}; ///< null unless the reply is still in the inbox
+  received_ptr fresh{};   ///< null unless the reply is still in the inbox
+  bool is_stored = false; ///< a copy of that reply is on its way to the store
 };
 /// Call it after the message was submitted.
 result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,

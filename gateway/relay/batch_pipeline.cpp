@@ -59,8 +59,8 @@ status batch_pipeline::collect_oldest(client_core::client& node) {
   for (std::size_t first = 0; const auto& [lane, count] : oldest.parts) {
     if (!answer)
       lane->leave_pipeline(false);
-    else if (lane->take_receipt(std::span{answer->lines}.subspan(first, count)))
-      needs_flush_ = true;
+    else
+      lane->take_receipt(std::span{answer->lines}.subspan(first, count));
     first += count;
   }
   batches_.pop_front();

@@ -17,8 +17,6 @@ public:
   /// The connection is lost.
   void abandon();
   bool is_empty() const { return batches_.empty(); }
-  /// Whether an outcome since the last call must not be used before the store is flushed.
-  bool take_need_for_flush() { return std::exchange(needs_flush_, false); }
 
 private:
   struct batch {
@@ -30,7 +28,6 @@ private:
 
   std::deque<batch> batches_;
   std::size_t published_ = 0; // of the first of `batches_`
-  bool needs_flush_ = false;
 };
 
 } // namespace signet::gateway

@@ -12,15 +12,17 @@ class login_queue {
 public:
   /// For client_options::schedule_login. If a node does not answer, the logins that wait for it fail too, so that they
   /// can try another one.
-  client_core::login_result run(const std::string& url, const std::function<client_core::login_result()>& log_in);
+  /// `is_shared`: the logins share the gateway's session, and so their log entries.
+  client_core::login_result run(const std::string& url, const std::function<bool()>& is_shared,
+                                const std::function<client_core::login_result()>& log_in);
 
 private:
   struct node_logins {
     std::size_t running = 0;
     std::deque<handoff<status>*> waiting;
   };
-  status enter(const std::string& url);
-  void leave(const std::string& url, const status& node_health);
+  status enter(const std::string& url, bool is_shared);
+  void leave(const std::string& url, const status& node_health, bool is_shared);
 
   std::mutex mutex_;
   std::map<std::string, node_logins> nodes_;

@@ -13,6 +13,14 @@ client_core::client_options options_for_account(client_core::client_options opti
   return options;
 }
 
+/// The accounts are spread over the nodes. A batch of a replicated gateway must follow its save, on the same node.
+std::vector<std::string> urls_for(const node_access& access, const permalink& account) {
+  auto out = access.urls;
+  if (access.spreads_accounts)
+    std::ranges::rotate(out, out.begin() + account.raw.front() % std::ssize(out));
+  return out;
+}
+
 } // namespace
 
 status use_gateway_key(node_access& access) {
@@ -28,10 +36,10 @@ account_connection::account_connection(const node_access& access, client_core::o
     : where{access.home.identities(identity.name)}, who{std::move(identity)}, warn{[account =
                                                                                         log_field("account", who.name)](
                                                                                        const std::string& text) {
-        log_frequent("client_warning", account + log_field("text", text), {});
+        log_frequent("client_warning", log_field("text", text), account);
       }},
-      nodes{where, who, access.urls, options_for_account(access.options, who.who()), warn}, node_count{
-                                                                                                access.urls.size()} {
+      nodes{where, who, urls_for(access, who.who()), options_for_account(access.options, who.who()), warn},
+      node_count{access.urls.size()} {
   nodes.retry_only_once();
 }
 
@@ -53,6 +61,13 @@ std::string readmission_advice(const permalink& account) {
 
 bool is_account_refused(const error& problem) {
   return client_core::is_login_denied(problem) || problem.code == ec::banned || problem.code == ec::not_invited;
+}
+
+void log_cluster_problem(std::string_view event, const std::string& account, const error& problem) {
+  const auto reason = log_field("reason", render(problem));
+  if (is_account_refused(problem) || !client_core::is_transient(problem.code))
+    return log_frequent(event, account, reason);
+  log_warning(event, " code=" + std::string{name(problem.code)}, account + reason);
 }
 
 std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures, random_source& random) {

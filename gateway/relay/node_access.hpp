@@ -10,6 +10,7 @@ struct node_access {
   gateway_home home;
   std::vector<std::string> urls;
   client_core::client_options options;
+  bool spreads_accounts = false;
 };
 
 /// Makes each login prove the gateway's key, which is created if it does not exist.
@@ -36,6 +37,8 @@ struct account_connection {
 std::string readmission_advice(const permalink& account);
 /// Whether the cluster has refused the account's login, as opposed to being unavailable.
 bool is_account_refused(const error& problem);
+/// Logs a problem that concerns only this account for each account, and any other once for all of them.
+void log_cluster_problem(std::string_view event, const std::string& account, const error& problem);
 /// The pause after this many failures in a row, with jitter.
 std::chrono::milliseconds retry_delay(const error& problem, std::uint64_t failures, random_source& random);
 

@@ -123,13 +123,12 @@ std::span<const lane_file::pending> outgoing_lane::take_unpublished() {
   return delivery_.waiting().last(std::exchange(unpublished_, 0));
 }
 
-bool outgoing_lane::take_receipt(std::span<const receipt::line> lines) {
+void outgoing_lane::take_receipt(std::span<const receipt::line> lines) {
   const auto refused = std::ranges::find_if(lines, [](const receipt::line& each) { return !each.outcome.good(); });
   if (!needs_repair_ && refused != lines.begin())
     (void)delivery_.take_published({lines.begin(), refused}); // a stored_lane ends the process if it cannot save
   if (refused != lines.end())
     leave_pipeline(false);
-  return std::exchange(has_accepted_key_, false);
 }
 
 void outgoing_lane::leave_pipeline(bool is_uncertain) {
@@ -161,6 +160,26 @@ status outgoing_lane::send_waiting(client& node) {
   return done;
 }
 
+result<bool> outgoing_lane::send_lost(client& node) {
+  const auto find_end = [&]() -> result<lane_tail> {
+    const auto end = ask_lane_end(node, between_.recipient);
+    return end ? result<lane_tail>{*end} : fail(ec::unknown_outcome, "the node does not say where the lane ends");
+  };
+  const auto end = find_end();
+  if (!end || end->n >= delivery_.tail().n)
+    return end.transform([](const lane_tail&) { return true; });
+  const auto has_copies = delivery_.take_back_lost(node, *end);
+  if (!has_copies)
+    return has_copies;
+  if (!*has_copies) {
+    report_other_end("cluster_lost_messages", end->n, delivery_.tail().n);
+    return delivery_.continue_after(*end).transform([] { return true; });
+  }
+  leave_pipeline(false);
+  return send_waiting(node).and_then(find_end).transform(
+      [&](const lane_tail& now) { return now.n >= delivery_.tail().n; });
+}
+
 void outgoing_lane::on_outcome(const message_outcome& said) {
   const auto& [message, outcome] = std::tie(said.message, said.line.outcome);
   if (!outcome.good())
@@ -173,8 +192,8 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
   const bool was_private = is_private(message);
   outcomes_.push_back({submission_in(message.tag), std::nullopt, message.link, was_private});
   if (auto key = key_in(message.tag)) {
+    outcomes_.back().has_packet_key = is_packet_key(*key);
     stored_.note_accepted(std::move(key->name), {key->fingerprint, message.link, was_private});
-    has_accepted_key_ = true;
   }
 }
 

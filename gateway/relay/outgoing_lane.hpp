@@ -24,12 +24,12 @@ public:
   status find_readers(client_core::client& node, const std::string& privacy);
   void forget_readers() { readers_for_.clear(); }
 
-  /// The store must be flushed before they are published.
+  /// Call store::order_before_batches() before they are published.
   void sign(std::vector<submission> messages, wall_ms cluster_time);
   /// The signed messages that no pipeline has taken yet. They are valid until the next other call.
   std::span<const client_core::lane_file::pending> take_unpublished();
-  /// For the oldest published messages. Returns whether the store must be flushed before their outcomes are used.
-  bool take_receipt(std::span<const receipt::line> lines);
+  /// For the oldest published messages.
+  void take_receipt(std::span<const receipt::line> lines);
   /// The pipeline has not got these messages accepted. `is_uncertain`: the cluster may still accept them.
   void leave_pipeline(bool is_uncertain);
   /// Whether send_waiting() must succeed before the next sign().
@@ -40,6 +40,8 @@ public:
 
   /// Sends a batch at a time, and repairs the lane where the cluster refuses one. None may be in a pipeline.
   status send_waiting(client_core::client& node);
+  /// Sends the messages again that a restore of the cluster has lost, or reports them. False: try again later.
+  result<bool> send_lost(client_core::client& node);
 
 private:
   void on_outcome(const client_core::message_outcome& said);
@@ -68,7 +70,7 @@ private:
   std::vector<link> first_links_; // of the waiting messages, before a lost file made them change
   std::size_t unpublished_ = 0, key_uses_ = 0;
   client_core::deadline key_expires_{};
-  bool needs_repair_ = false, has_accepted_key_ = false;
+  bool needs_repair_ = false;
   error last_refusal_;
   std::size_t full_nodes_ = 0;              // refusals of the waiting messages because of a full disk
   client_core::deadline uncertain_until_{}; // an unanswered batch may still be committed before then

@@ -1,6 +1,7 @@
 #include "gateway/relay/received.hpp"
 
 #include "gateway/accounts/credentials.hpp"
+#include "gateway/accounts/topic_rules.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "messages/seams.hpp"
@@ -45,6 +46,11 @@ std::optional<message_id> parse_message_id(std::string_view text) {
       return std::nullopt;
   }
   return parsed ? std::optional{message_id{*parsed, inbox_position{position}}} : std::nullopt;
+}
+
+std::string topic_of(const account_config& account, const received& message) {
+  return message.message.unreadable.empty() ? topic_for(account, message.author, message.from, message.message.type)
+                                            : std::string{unreadable_topic};
 }
 
 std::string message_json(const account_config& account, const received& what) {

@@ -28,6 +28,8 @@ struct received {
 };
 using received_ptr = std::shared_ptr<const received>;
 
+/// On which MQTT clients get it.
+std::string topic_of(const account_config& account, const received& message);
 /// One line. A message that has expired by now has no contents.
 std::string message_json(const account_config& account, const received& what);
 

@@ -4,8 +4,8 @@ namespace signet::gateway {
 namespace {
 
 struct inbox_extent {
-  std::uint64_t inbox_end = 0, acknowledged = 0, inbox_read = 0;
-  SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read)
+  std::uint64_t inbox_end = 0, acknowledged = 0, inbox_read = 0, restored_ms = 0;
+  SIGNET_JSON_FIELDS(inbox_end, acknowledged, inbox_read, restored_ms)
 };
 
 struct step_progress {
@@ -23,7 +23,7 @@ status message_receiver::open(const account_config& account) {
     connection_ = std::move(opened);
     auto& to = *connection_;
     inbox_.emplace(to.where, to.who, to.nodes, account.settings.privacy != "off", to.warn);
-    may_repeat_ = to.who.versions.size() > 1;
+    inbox_->choose_start = std::bind_front(&message_receiver::choose_start, this);
     return status{};
   });
 }
@@ -34,6 +34,9 @@ read_result message_receiver::run(const account_config& account, const read_requ
     is_cursor_behind_ = false;
   out.progress = take_progress(account);
   out.is_cursor_behind = is_cursor_behind_;
+  out.start = std::exchange(new_start_, std::nullopt);
+  if (!out.messages.empty())
+    next_position_ = std::max(next_position_, out.messages.back()->message.position + 1);
   // Only busy accounts keep their keys loaded.
   if (inbox_ && client_core::in({}) > busy_until_)
     inbox_->unload_keys();
@@ -47,8 +50,12 @@ read_result message_receiver::acknowledge_and_read(const account_config& account
   out.read = out.acknowledged = open(account).and_then([&] { return inbox_->acknowledge_only(request.acknowledged); });
   if (out.acknowledged && !request.acknowledged.empty() && !inbox_->is_cursor_confirmed())
     is_cursor_behind_ = true;
-  if (inbox_ && request.rewinds)
+  if (inbox_)
+    inbox_->set_aside(request.set_aside);
+  if (inbox_ && request.rewinds_from) {
+    next_position_ = std::min(next_position_, *request.rewinds_from);
     inbox_->rewind();
+  }
   if (inbox_ && request.discards_waiting && inbox_->needs_receive()) // also after a failure, as it is asked only once
     connection_->nodes.close();
   if (!out.read)
@@ -60,8 +67,7 @@ read_result message_receiver::acknowledge_and_read(const account_config& account
       return out;
     }
     out.is_at_end = request.finds_end && messages->empty();
-    out.read = skip_read_under_earlier_keys(*messages).and_then(
-        [&] { return describe(account, std::move(*messages), out.messages); });
+    out.read = describe(account, std::move(*messages), out.messages);
     if (!out.read) {
       inbox_->rewind();
       return out;
@@ -111,22 +117,16 @@ result<client_core::deadline> message_receiver::find_deadline(wall_ms expires) {
   });
 }
 
-/// A cursor belongs to a signing key, so after a key rotation the node delivers the inbox from its start.
-status message_receiver::skip_read_under_earlier_keys(std::vector<clients::message>& messages) {
-  if (!may_repeat_ || messages.empty())
-    return {};
-  const auto answer = connection_->nodes.current()->ask_json("readers", nlohmann::json::object());
-  if (!answer)
-    return std::unexpected(answer.error());
-  const auto read_up_to = read_json<inbox_extent>(answer->fields).inbox_read;
-  may_repeat_ = messages.back().position < read_up_to;
-  std::set<message_id> repeated;
-  std::erase_if(messages, [&](const clients::message& each) {
-    if (each.position <= read_up_to)
-      repeated.insert(client_core::inbox::key_of_returned(each));
-    return each.position <= read_up_to;
+/// A new connection continues where the last one has ended, so that no backlog of an absent reader is read again.
+result<inbox_position> message_receiver::choose_start(client_core::client& node) {
+  return node.ask_json("readers", nlohmann::json::object()).transform([&](const auto& answer) {
+    const auto extent = read_json<inbox_extent>(answer.fields);
+    const auto history = node.node().cluster.hex() + "-" + std::to_string(extent.restored_ms);
+    if (std::exchange(history_, history) != history)
+      next_position_ = 0;
+    new_start_ = {history, std::max(extent.acknowledged, extent.inbox_read)};
+    return inbox_position{next_position_ > extent.acknowledged + 1 ? next_position_ : 0};
   });
-  return inbox_->acknowledge_only(std::move(repeated));
 }
 
 result<std::vector<clients::message>> message_receiver::receive_or_find_end() {

@@ -13,7 +13,12 @@ using client_core::client;
 send_round message_sender::run(const account_config& account, send_request request) {
   round_.not_signed = std::move(request.messages);
   switch (request.what) {
-    case send_request::kind::send: send(account, request.leaves_in_flight); break;
+    case send_request::kind::send:
+      run_round(account, [&](client& node) { return send_all(account, node, request.leaves_in_flight); });
+      break;
+    case send_request::kind::review:
+      run_round(account, [&](client& node) { return review_lanes(account, node); });
+      break;
     case send_request::kind::keep_alive: keep_alive(); break;
     case send_request::kind::close: close(); break;
   }
@@ -21,15 +26,15 @@ send_round message_sender::run(const account_config& account, send_request reque
   return std::exchange(round_, {});
 }
 
-void message_sender::send(const account_config& account, bool leaves_in_flight) {
+void message_sender::run_round(const account_config& account, const std::function<status(client&)>& work) {
   const auto attempt = [&](client& node) {
-    auto sent = send_all(account, node, leaves_in_flight);
+    auto sent = work(node);
     if (!sent)
       pipeline_.abandon();
     return sent;
   };
   const auto done = open(account).and_then([&] { return connection_->nodes.run(attempt); });
-  if (pipeline_.take_need_for_flush())
+  if (std::ranges::any_of(round_.outcomes, &send_outcome::has_packet_key))
     store_.flush();
   if (!round_.outcomes.empty())
     SIGNET_FAILPOINT("gateway_recorded");
@@ -70,6 +75,23 @@ status message_sender::send_all(const account_config& account, client& node, boo
       .and_then([&] { return finish_lanes(account, node); });
 }
 
+status message_sender::review_lanes(const account_config& account, client& node) {
+  auto done = prepare(account, node).and_then([&] { return finish_lanes(account, node); });
+  round_.has_lost_messages = false;
+  const auto lanes = find_lanes(store_.read(), account.id.view());
+  for (const auto& each : lanes) {
+    if (!done || each.signer != node.device() || each.cluster != node.node().cluster)
+      continue;
+    done = find_lane(account, node, each.recipient)
+               .and_then([&](outgoing_lane* lane) {
+                 busy_.insert(each.recipient);
+                 return lane->send_lost(node);
+               })
+               .transform([&](bool is_complete) { round_.has_lost_messages |= !is_complete; });
+  }
+  return done;
+}
+
 /// Returns the number of new batches. Everything that can fail at the node comes before the first signature.
 result<std::size_t> message_sender::sign_round(const account_config& account, client& node) {
   if (round_.not_signed.empty())
@@ -94,9 +116,9 @@ result<std::size_t> message_sender::sign_round(const account_config& account, cl
     busy_.insert(to);
     lanes.emplace_back(lanes_.at(to).get())->sign(std::move(messages), *cluster_time);
   }
-  store_.write([](storage::write_txn&) {}, [] {}); // the commit starts while the batches are made
+  store_.hurry(); // the commit starts while the batches are made
   const auto batches = pipeline_.add(lanes, *key_, node.packet_bytes_max());
-  store_.flush();
+  store_.order_before_batches();
   SIGNET_FAILPOINT("gateway_signed");
   return batches;
 }

@@ -7,8 +7,9 @@
 namespace signet::gateway {
 
 struct send_request {
-  /// `send` first sends what still waits in the lanes. For the other two, nothing may be waiting.
-  enum class kind : std::uint8_t { send, keep_alive, close };
+  /// `send` first sends what still waits in the lanes. For the others, nothing may be waiting. `review` sends what a
+  /// restore of the cluster has lost.
+  enum class kind : std::uint8_t { send, review, keep_alive, close };
   kind what = kind::send;
   std::vector<submission> messages{};
   bool leaves_in_flight = false; ///< the round need not wait for the outcomes of these messages
@@ -19,6 +20,7 @@ struct send_round {
   std::vector<submission> not_signed; ///< in their order
   std::optional<error> stalled;       ///< why messages still wait; another round must follow
   bool has_in_flight = false;         ///< another round must follow at once
+  bool has_lost_messages = false;     ///< a review could not send all of them yet
 };
 
 /// Its functions block. One thread at a time.
@@ -28,7 +30,8 @@ public:
   send_round run(const account_config& account, send_request request);
 
 private:
-  void send(const account_config& account, bool leaves_in_flight);
+  void run_round(const account_config& account, const std::function<status(client_core::client&)>& work);
+  status review_lanes(const account_config& account, client_core::client& node);
   void keep_alive();
   void close();
   status open(const account_config& account);

@@ -22,6 +22,8 @@ struct send_outcome {
   bool is_private = false;
   bool is_repeat = false; ///< an earlier request with the same key has sent it
   std::string reply{};    ///< of that request, as JSON
+  /// Its key must be durable before the client may release the packet id, or a crash could bring that key back.
+  bool has_packet_key = false;
 };
 
 inline error cluster_disk_full() {

@@ -21,13 +21,15 @@ void account::on(input::client_connected& what) {
 }
 
 void account::on(input::feed_opened& what) {
+  inbox_.readers().follow(http_reader, {"#"});
   inbox_.add_from_start(what.feed);
   if (what.finds_end)
     inbox_.find_end(what.feed.get());
 }
 
 void account::on(input::messages_acknowledged& what) {
-  inbox_.acknowledge_durably(what.ids, [saved = what.saved](const status& how) { saved->put(how); });
+  const auto& reader = !what.is_for_all && inbox_.readers().has(http_reader) ? http_reader : every_reader;
+  inbox_.acknowledge_durably(reader, what.ids, [saved = what.saved](const status& how) { saved->put(how); });
 }
 
 void account::on(input::settings_changed& what) {
@@ -36,15 +38,18 @@ void account::on(input::settings_changed& what) {
     broker_.disconnect_all(mqtt::reason_code::not_authorized, "the password of the account has changed");
   broker_.follow_settings();
   webhook_->configure();
+  inbox_.follow_settings();
 }
 
 void account::advance() {
   while (context_.is_due(next_expiry_check_)) {
     next_expiry_check_ = context_.now() + std::chrono::minutes{1};
     broker_.erase_expired();
+    inbox_.expire_readers();
   }
   do {
     broker_.advance();
+    inbox_.save();
     context_.commit();
     broker_.write_output();
     webhook_->advance();
@@ -52,6 +57,7 @@ void account::advance() {
   } while (broker_.has_work() || context_.has_changes());
   // It comes after the commit, so that the row of a will is never later than its message.
   outbox_.advance();
+  context_.commit();
   context_.set_timer();
 }
 

@@ -25,12 +25,13 @@ private:
   void on(input::send_submitted& what) { what.request->submit(outbox_, inbox_, std::move(what.message), what.key); }
   void on(input::send_withdrawn& what) { what.request->withdraw(outbox_); }
   void on(input::send_ended& what) { what.request->finish(inbox_); }
-  void on(input::reply_delivered& what) { inbox_.acknowledge(what.id); }
+  void on(input::reply_delivered& what) { inbox_.acknowledge(every_reader, what.id); }
   void on(input::feed_opened& what);
   static void on(input::feed_drained& what) { what.feed->release(what.taken); }
   void on(input::feed_closed& what) { inbox_.remove(what.feed.get()); }
   void on(input::messages_acknowledged& what);
   void on(input::settings_changed& what);
+  void on(input::cluster_restored& what) { outbox_.note_restore(what.time); }
   void on(input::recipient_erased& what) { broker_.erase_recipient(what.who); }
   void on(send_round& what) { outbox_.finish_round(std::move(what)); }
   void on(read_result& what) { inbox_.finish_step(std::move(what)); }

@@ -71,11 +71,16 @@ struct feed_closed {
 struct messages_acknowledged {
   std::vector<message_id> ids;
   handoff_ptr<status> saved;
+  bool is_for_all = false; ///< readers, and not only for those that use HTTP
 };
 
 // From the rest of the gateway.
 struct settings_changed {
   account_config_ptr config;
+};
+/// It may come again for the same restore.
+struct cluster_restored {
+  wall_ms time;
 };
 struct recipient_erased {
   permalink who;
@@ -101,8 +106,8 @@ using account_input =
     std::variant<input::client_connected, input::packets_received, input::connection_ended, input::key_queried,
                  input::reply_awaited, input::send_repeated, input::send_submitted, input::send_withdrawn,
                  input::send_ended, input::reply_delivered, input::feed_opened, input::feed_drained, input::feed_closed,
-                 input::messages_acknowledged, input::settings_changed, input::recipient_erased, send_round,
-                 read_result, input::inbox_readable, input::webhook_answered, input::commit_finished,
-                 input::timer_fired, input::job_failed>;
+                 input::messages_acknowledged, input::settings_changed, input::cluster_restored,
+                 input::recipient_erased, send_round, read_result, input::inbox_readable, input::webhook_answered,
+                 input::commit_finished, input::timer_fired, input::job_failed>;
 
 } // namespace signet::gateway

@@ -2,20 +2,21 @@
 // What the threads of a running gateway share. Everything here is thread-safe, and outlives the accounts.
 
 #include "gateway/core/context.hpp"
+#include "gateway/link/node_sessions.hpp"
 #include "gateway/relay/login_queue.hpp"
 #include "gateway/relay/lookup_pool.hpp"
 #include "gateway/relay/webhook_client.hpp"
 #include "gateway/runtime/fiber_pool.hpp"
-#include "gateway/runtime/socket_watcher.hpp"
 
 #include <stop_token>
 
 namespace signet::gateway {
 
 struct services {
-  services(node_access to, std::unique_ptr<store> opened);
+  services(node_access to, std::shared_ptr<node_sessions> with, std::unique_ptr<store> opened);
   account_environment for_accounts();
 
+  const std::shared_ptr<node_sessions> sessions;
   login_queue logins;
   node_access access;
   lookup_pool lookups{access};
@@ -24,7 +25,6 @@ struct services {
   std::stop_source stopped;             ///< nobody waits for the work in progress any longer
   std::unique_ptr<store> disk;
   peer_names names;
-  socket_watcher sockets;
   std::optional<webhook_client> webhooks{std::in_place};
   /// There are more threads than cores, because saving acknowledgements blocks on the disk.
   fiber_pool node_jobs{12, 4'096};

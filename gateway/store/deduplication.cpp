@@ -84,6 +84,11 @@ deduplication_key will_key(const account_config& account, std::uint64_t number) 
   return {header_kind + std::string{as_text(keyed_hash(account, "will", {std::to_string(number)}).view())}, {}};
 }
 
+deduplication_key refusal_key(const account_config& account, std::uint64_t number, wall_ms time) {
+  const auto hashed = keyed_hash(account, "refused publish", {std::to_string(number), to_string(time)});
+  return {header_kind + std::string{as_text(hashed.view())}, {}};
+}
+
 std::string request_key_name(const account_config& account, const permalink& bot, const link& request) {
   const auto hashed = keyed_hash(account, "request id", {as_text(bot.view()), as_text(request.view())});
   return header_kind + std::string{as_text(hashed.view())};

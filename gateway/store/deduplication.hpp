@@ -27,20 +27,16 @@ deduplication_key packet_key(std::uint64_t session, std::uint16_t packet, const 
 bool is_packet_key(const deduplication_key& key);
 /// It is stored, and expires, like an idempotency key.
 deduplication_key will_key(const account_config& account, std::uint64_t number);
+/// The same for a publish that was set aside.
+deduplication_key refusal_key(const account_config& account, std::uint64_t number, wall_ms time);
 /// The name under which a request to an actor is stored after status 202, so that its sender can ask for it by its id.
+/// With a fingerprint of zero, nobody can ask, and the reply is discarded.
 std::string request_key_name(const account_config& account, const permalink& bot, const link& request);
 
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key);
 std::uint64_t submission_in(std::string_view tag);
 std::optional<deduplication_key> key_in(std::string_view tag);
 
-struct accepted_key {
-  digest fingerprint;
-  signet::link link;
-  bool is_private = false;
-  std::string reply{};     ///< as JSON, which says so if it was deleted; only find_key() sets it
-  bool is_damaged = false; ///< the message was accepted, and nothing else is known
-};
 std::optional<accepted_key> find_key(const storage::read_txn& txn, const account_id& account, const std::string& name,
                                      wall_ms now);
 void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what,

@@ -9,11 +9,11 @@
 namespace signet::gateway {
 namespace {
 
-/// Stored data: a store of 0.3.0 has format 1. Format 2 has more tables, and reads its rows unchanged.
+/// Stored data: a store of 0.3.0 has format 1. Formats 2 and 3 have more tables, and read its rows unchanged.
 status check_format(storage::environment& of, const storage::environment_options& options) {
-  constexpr std::string_view version_key = "version", version = "2";
+  constexpr std::string_view version_key = "version", version = "3";
   const std::string found{as_text(find_row(of.read(), table::format, as_bytes(version_key)).value_or(as_bytes("1")))};
-  if (found != version && found != "1")
+  if (found != version && found != "1" && found != "2")
     return fail(ec::wrong_format,
                 "a newer release has written " + options.directory.string() + "; run the gateway with that release");
   if (found == version || options.read_only)
@@ -74,11 +74,43 @@ std::size_t store::damaged_rows() const {
   return damaged_.size();
 }
 
-void store::commit(std::span<const change> changes) {
-  auto txn = environment_->write();
-  for (const auto& each : changes)
-    each(txn);
-  txn.commit();
+status store::open_replicated(const std::filesystem::path& directory, std::shared_ptr<store_replica> replica,
+                              const std::function<status(storage::environment&)>& load, std::uint64_t map_bytes) {
+  std::error_code absent;
+  std::filesystem::remove_all(directory, absent);
+  const auto key = std::make_shared<const data_key>(data_key::generate(system_random()));
+  return open_store_files({.directory = directory, .map_bytes = map_bytes, .encrypted_by = key})
+      .and_then([&](std::unique_ptr<storage::environment> opened) {
+        environment_ = std::move(opened);
+        replica_ = std::move(replica);
+        environment_->open_tail(64 << 10); // it is never written, but rows can then stay in memory
+        measure_space();
+        return load(*environment_);
+      });
+}
+
+void store::commit(std::vector<pending_change> changes) {
+  constexpr std::size_t cached_rows_max = 8'192, cached_bytes_max = 16 << 20;
+  const auto backlog = environment_->backlog().value_or(storage::commit_backlog{});
+  if (std::ranges::any_of(changes, [](const pending_change& each) { return each.what != nullptr; })) {
+    auto txn = environment_->write();
+    txn.observe(replica_.get());
+    for (const auto& each : changes)
+      if (each.what)
+        each.what(txn);
+    txn.observe(nullptr);
+    replica_&& backlog.rows < cached_rows_max&& backlog.size_bytes < cached_bytes_max ? txn.publish() : txn.commit();
+  }
+  accepted_keys.note_visible();
+
+  std::vector<std::function<void()>> now, when_durable;
+  for (auto& each : changes)
+    if (each.then)
+      (replica_ && each.calls_at == stage::durable ? when_durable : now).push_back(std::move(each.then));
+  if (replica_)
+    replica_->save(std::move(when_durable));
+  for (const auto& each : now)
+    each();
 }
 
 void store::write_and_wait(change what) {
@@ -87,7 +119,7 @@ void store::write_and_wait(change what) {
 }
 
 void store::destroy_deleted_contents() {
-  if (environment_->has_ended_keys(true))
+  if (!replica_ && environment_->has_ended_keys(true))
     write([this](storage::write_txn& txn) { environment_->destroy_ended_keys(txn); });
 }
 
@@ -95,6 +127,8 @@ void store::measure_space() { free_bytes_ = find_free_bytes(); }
 
 status store::check_space(std::uint64_t more_bytes) const {
   constexpr std::uint64_t reserved_bytes = 32 << 20;
+  if (replica_ && replica_->is_cluster_full())
+    return fail(ec::disk_full, "the disks of the cluster are nearly full; its operator must free space there");
   if (const std::uint64_t free = free_bytes_;
       more_bytes <= free && free - more_bytes >= reserved_bytes + promised_bytes_)
     return {};
@@ -110,6 +144,13 @@ result<std::shared_ptr<void>> store::reserve_space(std::uint64_t count) {
                                    promised_bytes_ -= count;
                                  }};
   });
+}
+
+void commit_rows(store& to, std::vector<row_change> changes, bool are_awaited, std::function<void()> on_durable) {
+  store::change apply;
+  if (!changes.empty())
+    apply = [changes = std::move(changes)](storage::write_txn& txn) { apply_changes(txn, changes); };
+  to.write(std::move(apply), are_awaited ? std::move(on_durable) : nullptr);
 }
 
 bytes row_key(const account_id& account, bytes_view rest) {

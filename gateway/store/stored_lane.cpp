@@ -122,10 +122,15 @@ void close_lane(storage::write_txn& txn, const lane_address& which, lane_number 
   erase_prefix(txn, table::taken, which.key());
 }
 
-std::vector<lane_address> find_lanes(const storage::read_txn& txn) {
+std::vector<lane_address> find_lanes(const storage::read_txn& txn, bytes_view account) {
   std::vector<lane_address> out;
-  scan_prefix(txn, table::lanes, {}, [&](const storage::row& each) { out.push_back(address_in(each.key)); });
+  scan_prefix(txn, table::lanes, account, [&](const storage::row& each) { out.push_back(address_in(each.key)); });
   return out;
+}
+
+bytes replicated_lane(bytes_view row) {
+  const auto has_key = [](const lane_file::pending& each) { return key_in(each.tag).has_value(); };
+  return std::ranges::any_of(decode_lane(row).waiting, has_key) ? to_bytes(row) : encode_lane({});
 }
 
 void erase_copies(storage::write_txn& txn, const lane_address& which) {
@@ -195,7 +200,7 @@ void stored_lane::update_copies(const lane_file& lane, std::vector<row_change>& 
                      encode_messages({first_added, lane.taken.end()})});
 }
 
-void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_address& address) {
+void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_address& address, recent_keys& recent) {
   std::unique_lock lock{mutex};
   const auto taken = std::exchange(rows, std::nullopt).value();
   lock.unlock();
@@ -204,25 +209,30 @@ void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_add
   else
     txn.put(table::lanes, address.key(), taken.head);
   apply_changes(txn, taken.copies);
-  for (const auto& [name, what] : taken.keys)
+  for (const auto& [name, what] : taken.keys) {
     put_key(txn, address.account, name, what);
+    recent.note_written(address.account, name);
+  }
 }
 
 status stored_lane::save(const lane_file& lane) {
   const bool is_unused = value(lane.tail.n) == 0 && lane.refused.empty();
-  const bool must_wait =
-      !is_flushed_by_caller && (!lane.waiting.empty() || !lane.refused.empty() || !accepted_.empty());
+  const bool must_wait = !is_flushed_by_caller && (!lane.waiting.empty() || !lane.refused.empty());
 
   std::unique_lock lock{unwritten_->mutex};
   const bool is_submitted = unwritten_->rows.has_value();
   auto& rows = is_submitted ? *unwritten_->rows : unwritten_->rows.emplace();
   rows.head = is_unused ? bytes{} : encode_lane(lane);
   update_copies(lane, rows.copies);
+  for (const auto& [name, what] : accepted_)
+    store_.accepted_keys.add(address_.account, name, what);
   std::ranges::move(std::exchange(accepted_, {}), std::back_inserter(rows.keys));
   lock.unlock();
 
   if (!is_submitted)
-    store_.write([saves = unwritten_, address = address_](storage::write_txn& txn) { saves->write(txn, address); });
+    store_.write([saves = unwritten_, address = address_, &recent = store_.accepted_keys](storage::write_txn& txn) {
+      saves->write(txn, address, recent);
+    });
   if (must_wait)
     store_.flush();
   return {};

@@ -37,7 +37,11 @@ std::vector<accepted_end> find_lanes_of_earlier_keys(const storage::read_txn& tx
 /// For a lane that cannot be continued. Erases its messages, and keeps the number of the last accepted one, so that a
 /// later loss is noticed. That number becomes at most `end_max`.
 void close_lane(storage::write_txn& txn, const lane_address& which, lane_number end_max = lane_number{UINT64_MAX});
-std::vector<lane_address> find_lanes(const storage::read_txn& txn);
+/// Of one account, or of all.
+std::vector<lane_address> find_lanes(const storage::read_txn& txn, bytes_view account = {});
+/// What the cluster keeps of a row of `lanes`: all of it while a message with a deduplication key waits, and otherwise
+/// only that the lane exists. A new holder asks the cluster where such a lane ends.
+bytes replicated_lane(bytes_view row);
 /// Erases the accepted messages to the lane's recipient and the stored replies from it. The end of the lane remains, so
 /// that a later loss of those messages is noticed.
 void erase_copies(storage::write_txn& txn, const lane_address& which);
@@ -76,7 +80,7 @@ private:
   struct unwritten_saves {
     std::mutex mutex;
     std::optional<changed_rows> rows;
-    void write(storage::write_txn& txn, const lane_address& address);
+    void write(storage::write_txn& txn, const lane_address& address, recent_keys& recent);
   };
   void update_copies(const client_core::lane_file& lane, std::vector<row_change>& changes);
 

@@ -14,40 +14,38 @@ threaded_store::~threaded_store() {
   has_changes_.notify_one();
 }
 
-void threaded_store::submit(change what, std::function<void()> on_durable) {
+void threaded_store::submit(pending_change what) {
   {
     const std::lock_guard lock{mutex_};
+    const bool becomes_urgent = what.is_urgent && !std::exchange(is_urgent_, true);
     changes_.push_back(std::move(what));
-    if (on_durable)
-      waiters_.push_back(std::move(on_durable));
-    else if (changes_.size() > 1)
+    if (!becomes_urgent && changes_.size() > 1)
       return;
   }
   has_changes_.notify_one();
 }
 
-void threaded_store::flush() {
-  if (const std::lock_guard lock{mutex_}; changes_.empty() && !is_committing_)
+void threaded_store::wait_until(stage reached) {
+  if (const std::lock_guard lock{mutex_};
+      changes_.empty() && !is_committing_ && (reached == stage::ordered || !has_unconfirmed()))
     return;
-  const auto durable = std::make_shared<handoff<bool>>();
-  submit([](storage::write_txn&) {}, [durable] { durable->put(true); });
-  durable->take();
+  const auto done = std::make_shared<handoff<bool>>();
+  submit({nullptr, [done] { done->put(true); }, reached, true});
+  done->take();
 }
 
 void threaded_store::commit_changes() try {
   constexpr std::chrono::milliseconds delay_max{50};
   for (std::unique_lock lock{mutex_};;) {
     has_changes_.wait(lock, [&] { return is_stopping_ || !changes_.empty(); });
-    has_changes_.wait_for(lock, delay_max, [&] { return is_stopping_ || !waiters_.empty(); });
+    has_changes_.wait_for(lock, delay_max, [&] { return is_stopping_ || is_urgent_; });
     if (changes_.empty())
       return;
-    const auto changes = std::exchange(changes_, {});
-    const auto waiters = std::exchange(waiters_, {});
+    auto changes = std::exchange(changes_, {});
+    is_urgent_ = false;
     is_committing_ = true;
     lock.unlock();
-    commit(changes);
-    for (const auto& each : waiters)
-      each();
+    commit(std::move(changes));
     lock.lock();
     is_committing_ = false;
   }

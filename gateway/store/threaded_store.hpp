@@ -11,17 +11,16 @@ class threaded_store final : public store {
 public:
   /// Commits what has been submitted.
   ~threaded_store() override;
-  void flush() override;
 
 private:
-  void submit(change what, std::function<void()> on_durable) override;
+  void submit(pending_change what) override;
+  void wait_until(stage reached) override;
   void commit_changes();
 
   std::mutex mutex_;
   std::condition_variable has_changes_;
-  std::vector<change> changes_;
-  std::vector<std::function<void()>> waiters_;
-  bool is_committing_ = false, is_stopping_ = false;
+  std::vector<pending_change> changes_;
+  bool is_urgent_ = false, is_committing_ = false, is_stopping_ = false;
   std::jthread thread_{[this] { commit_changes(); }};
 };
 

@@ -2,6 +2,7 @@
 
 #include "messages/entries/actor_codec.hpp"
 #include "messages/entries/entry_builder.hpp"
+#include "messages/entries/gateway_update.hpp"
 #include "messages/envelope/seal.hpp"
 #include "messages/schema/log_entry.capnp.h"
 
@@ -74,8 +75,22 @@ bytes inbox_taken_entry(const inbox_taking& what) {
     out.setEpoch(what.epoch);
   });
 }
-bytes batch_entry(bytes_view batch) {
-  return build(batch.size(), [&](auto& entry) { entry.setBatchAccepted(octets(batch)); });
+bytes sessions_opened_entry(std::span<const session_opening> what) {
+  return build(320 * what.size(), [&](auto& entry) {
+    auto list = entry.initSessionsOpened(static_cast<unsigned>(what.size()));
+    for (unsigned i = 0; i < what.size(); ++i) {
+      set(list[i].initKey(), what[i].key);
+      list[i].setExpiresMs(value(what[i].expires));
+    }
+  });
+}
+bytes batch_entry(bytes_view batch) { return batch_entry(batch, {}); }
+bytes batch_entry(bytes_view batch, gateway_fence fence) {
+  return build(batch.size(), [&](auto& entry) {
+    entry.setBatchAccepted(octets(batch));
+    entry.setFenceGateway(fence.gateway);
+    entry.setFenceSequence(fence.sequence);
+  });
 }
 bytes cursors_entry(std::span<const cursor_moved> what) {
   return build(128 * what.size(), [&](auto& entry) {

@@ -229,6 +229,8 @@ struct node_vouched {
 bytes founded_entry(const cluster_id& cluster);
 bytes identity_entry(bytes_view identity_version);
 bytes session_opened_entry(const session_opening& what);
+inline constexpr std::size_t openings_per_entry_max = 1'024;
+bytes sessions_opened_entry(std::span<const session_opening> what);
 bytes session_renewed_entry(const session_renewal& what);
 bytes sessions_closed_entry(std::span<const session_closing> what);
 bytes inbox_taken_entry(const inbox_taking& what);

@@ -5,6 +5,7 @@
 #include "messages/entries/deletions.hpp"
 #include "messages/entries/entries.hpp"
 #include "messages/entries/file_bucket_change.hpp"
+#include "messages/entries/gateway_update.hpp"
 
 namespace signet {
 
@@ -16,6 +17,7 @@ enum class personal_data : std::uint8_t {
   profile,    ///< the profile in an identity version
   addresses,  ///< the network addresses in security events
   row_secret, ///< a secret that is deleted with its row: the key of a file in the bucket, or a push subscription
+  row_values, ///< the encrypted values of a gateway, each of which is deleted with its row
 };
 
 /// Entries of low priority are refused earlier when the disk fills. The node works without them.
@@ -37,6 +39,7 @@ struct opened_content {
 };
 struct batch_content {
   bytes_view batch;
+  gateway_fence fence{};
 };
 struct program_content {
   digest program;
@@ -156,6 +159,10 @@ struct committed_content {
     read_gateway_changed, apply_gateway_changed, describe_gateway_changed)                                             \
   X(push_changed, PushChanged, push_change, 4, normal, row_secret, prune_ended_subscription,                           \
     read_push_changed, apply_push_changed, describe_push_changed)                                                      \
+  X(gateway_updated, GatewayUpdated, gateway_update, 5, normal, row_values, prune_without_gateway_rows,                \
+    read_gateway_updated, apply_gateway_updated, describe_gateway_updated)                                             \
+  X(sessions_opened, SessionsOpened, std::vector<opened_content>, 5, low, none, always_prune,                          \
+    read_sessions_opened, apply_sessions_opened, describe_sessions_opened)                                             \
   /* Add new kinds above this line. */
 // clang-format on
 

@@ -210,6 +210,13 @@ opened_content read_session_opened(field_reader& fields, schema::SessionOpened::
           fields.as_or_none<digest>(in.getInvitation())};
 }
 
+std::vector<opened_content> read_sessions_opened(field_reader& fields, capnp::List<schema::SessionOpened>::Reader in) {
+  fields.good = in.size() <= openings_per_entry_max;
+  return read_list<opened_content>(in, [&](schema::SessionOpened::Reader one) {
+    return opened_content{fields.session(one.getKey()), wall_ms{one.getExpiresMs()}, {}, {}};
+  });
+}
+
 session_renewal read_session_renewed(field_reader& fields, schema::SessionRenewed::Reader in) {
   return {fields.session(in.getKey()), in.getEpoch(), wall_ms{in.getExpiresMs()}, fields.token(in)};
 }
@@ -333,6 +340,28 @@ push_change read_push_changed(field_reader& fields, schema::PushChanged::Reader 
           fields.data(in.getSecret(), push_change::secret_bytes_max), log_index{in.getOnlyIf()}};
 }
 
+gateway_update read_gateway_updated(field_reader& fields, schema::GatewayUpdated::Reader in) {
+  const auto rows = std::size_t{in.getPuts().size()} + in.getErasures().size();
+  fields.good = in.getWhat() <= schema::GatewayUpdated::What::EDIT &&
+                rows <= (in.getWhat() >= schema::GatewayUpdated::What::SAVE ? gateway_update::rows_max : 0);
+  if (!fields.good)
+    return {};
+  const auto read_rows = [&](auto list, std::size_t value_bytes_max) {
+    return read_list<gateway_row>(list, [&](schema::GatewayUpdated::Row::Reader row) {
+      return gateway_row{fields.as_or_none<permalink>(row.getOwner()), fields.as<gateway_row_name>(row.getName()), row.getPart(),
+                         log_index{row.getIndex()}, fields.data(row.getValue(), value_bytes_max)};
+    });
+  };
+  return {static_cast<gateway_update::kind>(in.getWhat()),
+          fields.as<public_key>(in.getGateway()),
+          in.getEpoch(),
+          in.getSequence(),
+          in.getHasMore(),
+          fields.text(in.getHolder(), gateway_update::holder_bytes_max),
+          read_rows(in.getPuts(), gateway_row::value_bytes_max),
+          read_rows(in.getErasures(), 0)};
+}
+
 file_bucket_change read_file_bucket_changed(field_reader& fields, schema::FileBucketChanged::Reader in) {
   fields.good = in.getWhat() <= schema::FileBucketChanged::What::LOCATION_ABANDONED;
   return {static_cast<file_bucket_change::kind>(in.getWhat()),
@@ -361,6 +390,8 @@ result<entry_content> read_content(schema::LogEntry::Reader in) {
 #undef SIGNET_ROW
     case entry_kind::unreadable: break;
   }
+  if (auto* batch = std::get_if<batch_content>(&out.what))
+    batch->fence = {in.getFenceGateway(), in.getFenceSequence()};
   if (!fields.too_new.empty())
     return fail(ec::wrong_format, fields.too_new);
   if (!fields.good)

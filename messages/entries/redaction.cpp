@@ -76,7 +76,7 @@ struct entry_redactor {
     return bare;
   }
 
-  bytes operator()(const batch_content& what) { return batch_entry(batch(what.batch)); }
+  bytes operator()(const batch_content& what) { return batch_entry(batch(what.batch), what.fence); }
   bytes operator()(const identity_content& what) { return identity_entry(identity(what.published)); }
   bytes operator()(const opened_content& what) {
     return session_opened_entry({what.key, what.expires, what.token, identity(what.identity), what.invitation});
@@ -118,6 +118,13 @@ struct entry_redactor {
     if (goes(0))
       what.secret.clear();
     return push_changed_entry(what);
+  }
+
+  bytes operator()(gateway_update what) {
+    for (std::size_t i = 0; i < what.puts.size(); ++i)
+      if (goes(i))
+        what.puts[i].value.clear();
+    return gateway_updated_entry(what);
   }
 };
 
@@ -161,6 +168,7 @@ redacted_parts parts_in(const entry_content& entry) {
     case personal_data::addresses:
       return {.items = numbers_below(std::get<std::vector<security_event>>(entry.what).size())};
     case personal_data::row_secret: return {.items = {0}};
+    case personal_data::row_values: return {.items = numbers_below(std::get<gateway_update>(entry.what).puts.size())};
   }
   return {};
 }

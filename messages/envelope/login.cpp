@@ -61,7 +61,7 @@ result<login_hello> parse_login_hello(bytes_view raw) {
   out.device_key = fields.take<public_key>();
   out.client_nonce = fields.take<login_nonce>();
   const auto channel = login_channel::from(fields.take_byte());
-  if (!channel || out.who.is_zero() || out.device_key.is_zero() || out.client_nonce.is_zero())
+  if (!channel || out.device_key.is_zero() || out.client_nonce.is_zero())
     return fail(ec::malformed, "login hello");
   out.channel = *channel;
   return out;

@@ -9,7 +9,8 @@ namespace signet {
 
 /// User properties. In CONNECT: the node keys that the client trusts, in hex, with commas. In the challenge: the
 /// voucher of one of them for this node. In CONNACK: this node's for each other one.
-inline constexpr std::string_view known_nodes_property = "known-nodes", voucher_property = "voucher";
+inline constexpr std::string_view known_nodes_property = "known-nodes", voucher_property = "voucher",
+                                  member_property = "member";
 
 struct voucher {
   public_key by, key;

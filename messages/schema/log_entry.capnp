@@ -40,7 +40,12 @@ struct LogEntry {
     fileBucketChanged @29 :FileBucketChanged;
     gatewayChanged @30 :GatewayChanged;
     pushChanged @31 :PushChanged;
+    gatewayUpdated @32 :GatewayUpdated;
+    sessionsOpened @33 :List(SessionOpened);   # Logins of one gateway's accounts, without tokens or identities.
   }
+  # Only beside batchAccepted, and 0 without a fence. They fit into the word of the union's tag, so no entry grows.
+  fenceGateway @34 :UInt16;
+  fenceSequence @35 :UInt32;
 }
 
 struct Founded {
@@ -464,4 +469,24 @@ struct PushChanged {
   isSubscribed @2 :Bool;
   secret @3 :Data;    # The endpoint and its keys, encrypted under the cluster secret. Redacted when the subscription ends.
   onlyIf @4 :UInt64;  # For a deletion by the leader: the log index of the subscription. 0: the device has asked.
+}
+
+struct GatewayUpdated {
+  # Changes the lease or the encrypted rows of a replicated gateway. See storage/views/gateway_state.hpp.
+  enum What { claim @0; challenge @1; answer @2; release @3; save @4; edit @5; }
+  struct Row {
+    owner @0 :Identity.Permalink;   # Empty: it belongs to no account.
+    name @1 :Data;                  # 16 bytes
+    part @2 :UInt16;
+    index @3 :UInt64;
+    value @4 :Data;                 # Redacted when the row is replaced or erased.
+  }
+  what @0 :What;
+  gateway @1 :Identity.PublicKey;
+  epoch @2 :UInt64;
+  sequence @3 :UInt64;
+  hasMore @4 :Bool;
+  holder @5 :Text;
+  puts @6 :List(Row);
+  erasures @7 :List(Row);
 }

@@ -17,6 +17,8 @@ public:
 
   int get() const { return fd_; }
   explicit operator bool() const { return fd_ >= 0; }
+  /// Somebody else closes it.
+  void release() { fd_ = -1; }
   /// What close(2) says; 0 if nothing was open.
   int close() { return fd_ >= 0 ? ::close(std::exchange(fd_, -1)) : 0; }
 

@@ -210,6 +210,12 @@ void describe_inbox_taken(json& out, const inbox_taking& what, const describe_co
   out["session"] = describe_key(what.key);
   out["epoch"] = what.epoch;
 }
+void describe_sessions_opened(json& out, const std::vector<opened_content>& what, const describe_context& context) {
+  out["sessions"] = json::array();
+  for (const auto& each : what)
+    describe_session_opened(out["sessions"].emplace_back(json::object()), each, context);
+}
+
 void describe_batch_accepted(json& out, const batch_content& what, const describe_context& context) {
   out["batch"] = describe_batch(what.batch, context.entry, context.options);
 }

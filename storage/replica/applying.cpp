@@ -24,7 +24,9 @@ bool is_everyday_entry(entry_kind kind) {
     case entry_kind::bot_committed:
     case entry_kind::cursors_advanced:
     case entry_kind::tree_head_signed:
+    case entry_kind::gateway_updated:
     case entry_kind::session_opened:
+    case entry_kind::sessions_opened:
     case entry_kind::session_renewed:
     case entry_kind::sessions_closed:
     case entry_kind::inbox_taken:

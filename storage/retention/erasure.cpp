@@ -11,6 +11,7 @@
 #include "storage/views/accounts.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/bots.hpp"
+#include "storage/views/gateway_state.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/pending_erasures.hpp"
 #include "storage/views/pruned.hpp"
@@ -96,7 +97,7 @@ template <class Table>
 constexpr bool is_reached_by_erasure =
     is_listed<Table>(table_list<table::identity_versions, table::security_events, table::dead_letters,
                                 table::conversations, table::bot_states, table::bot_timers, table::mail,
-                                table::actor_rows, table::file_keys, table::push_subscriptions>{});
+                                table::actor_rows, table::file_keys, table::push_subscriptions, table::gateway_rows>{});
 
 template <class... Tables>
 constexpr bool erasure_reaches_all(table_list<Tables...>) {
@@ -127,6 +128,7 @@ void erase_person(applying& at, const permalink& who) {
   forget_readers(at.txn, at.index, who);
   erase_account(at, who);
   end_push_subscriptions(at, who, read_push_devices(at.txn, who));
+  erase_gateway_rows_of(at, who);
   at.earlier.let_go(table::bot_timers::ref, {},
                     [who](const row& found) { return decode_key<table::bot_timers>(found).user == who; });
   at.earlier.let_go(table::dead_letters::ref, {},
@@ -199,6 +201,7 @@ void purge_record(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   switch (properties_of(record.entry.kind).personal) {
     case personal_data::none:
+    case personal_data::row_values:
     case personal_data::row_secret: break; // see delete_row_secrets
     case personal_data::messages: purge_messages(work, record); break;
     case personal_data::turns:
@@ -340,14 +343,14 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
 }
 
 void delete_row_secrets(applying& at) {
-  if (at.ended_file_keys.empty() && at.ended_subscriptions.empty())
+  if (at.ended_file_keys.empty() && at.ended_items.empty())
     return;
   redaction_plan work{at};
   for (const auto& each : std::exchange(at.ended_file_keys, {}))
     if (erase<table::file_keys>(at.txn, each))
       work.parts_of(each.begun).items.insert(0);
-  for (const auto index : std::exchange(at.ended_subscriptions, {}))
-    work.parts_of(index).items.insert(0);
+  for (const auto& [index, item] : std::exchange(at.ended_items, {}))
+    work.parts_of(index).items.insert(item);
   work.finish();
 }
 

@@ -18,7 +18,7 @@ std::expected<std::optional<retention_command>, ec> resolve_erasure(const read_t
 /// Behind every entry: what it holds of the erased goes at once, and so does what was refused in it, but for the
 /// evidence of forks.
 void keep_only_what_counts(applying& at, const entry_result& out);
-/// Deletes applying::ended_file_keys from their table and from the log, and redacts applying::ended_subscriptions.
+/// Deletes applying::ended_file_keys from their table and from the log, and redacts applying::ended_items.
 void delete_row_secrets(applying& at);
 
 /// The first log index from which every kept record before `end` is newer than `time`.

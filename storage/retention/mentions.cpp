@@ -33,6 +33,7 @@ std::set<permalink> ids_in(const entry_content& entry, bool with_batch) {
   switch (properties_of(entry.kind).personal) {
     case personal_data::none:
     case personal_data::row_secret:
+    case personal_data::row_values:
     case personal_data::messages: break;
     case personal_data::turns: add_people_of_turns(std::get<committed_content>(entry.what).turns, out); break;
     case personal_data::profile:

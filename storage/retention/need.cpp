@@ -75,6 +75,11 @@ need prune_ended_subscription(redaction_plan& work, const retention_row&, const 
   return current && current->index == record.index ? need::lasting : need::none;
 }
 
+need prune_without_gateway_rows(redaction_plan& work, const retention_row&, const past_record& record) {
+  const auto values = std::get<gateway_update>(record.entry.what).puts.size();
+  return is_spent(record, values, work.at.index) ? need::none : need::lasting;
+}
+
 /// Old turns are replayed with old programs.
 need prune_unused_program(redaction_plan& work, const retention_row& standing, const past_record& record) {
   const auto& program = std::get<program_content>(record.entry.what).program;

@@ -89,6 +89,11 @@ signing_key derive_push_seed(const root_secret& secret, std::string_view name) {
   return secret.derive(purpose_push, name);
 }
 
+signing_key derive_gateway_key(const root_secret& secret) {
+  constexpr std::uint8_t purpose_gateway = 48;
+  return secret.derive(purpose_gateway, {});
+}
+
 result<bot_identity> find_bot_identity(const key_folder& folder, std::string_view bot_name) {
   auto secret = load_cluster_secret(folder);
   if (!secret)

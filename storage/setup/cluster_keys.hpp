@@ -38,6 +38,9 @@ result<data_key> find_settings_key(const key_folder& folder, std::string_view bo
 /// Its seed is the secret of Web Push with this name.
 signing_key derive_push_seed(const root_secret& secret, std::string_view name);
 
+/// The secret of the gateway that the nodes run.
+signing_key derive_gateway_key(const root_secret& secret);
+
 /// Who the bot of this name is in this cluster.
 struct bot_identity {
   permalink who;

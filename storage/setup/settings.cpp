@@ -63,6 +63,14 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"listen.origins", &listen.origins},
     {"listen.proxies", &listen.proxies},
     {"listen.link", &listen.link},
+    {"gateway.mqtt", &s.gateway.mqtt},
+    {"gateway.mqtts", &s.gateway.mqtts},
+    {"gateway.ws", &s.gateway.ws},
+    {"gateway.wss", &s.gateway.wss},
+    {"gateway.http", &s.gateway.http},
+    {"gateway.https", &s.gateway.https},
+    {"gateway.origins", &s.gateway.origins},
+    {"gateway.link_port", &s.gateway.link_port, 0, 65'535},
     {"sessions.idle_s", &life.idle_s, 10, 30 * day_s},
     {"sessions.absolute_s", &life.absolute_s, 10, 30 * day_s},
     {"sessions.token_s", &life.token_s, 10, 300},
@@ -270,6 +278,8 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
   check_bucket_settings(s, problems);
   if ((!s.listen.mqtts.empty() || !s.listen.wss.empty()) && (s.listen.certificate.empty() || s.listen.key.empty()))
     problems.push_back("listen.mqtts and listen.wss need listen.certificate and listen.key (PEM files)");
+  if (!(s.gateway.mqtts + s.gateway.wss + s.gateway.https).empty() && (s.listen.certificate.empty() || s.listen.key.empty()))
+    problems.emplace_back("gateway.mqtts, gateway.wss and gateway.https need listen.certificate and listen.key (PEM files)");
   if (s.listen.mqtt.empty() && s.listen.mqtts.empty() && s.listen.ws.empty() && s.listen.wss.empty())
     problems.push_back("no client listener is configured: set at least one of listen.mqtt, listen.mqtts, listen.ws, listen.wss");
   if (!s.cluster.empty() && !cluster_id::parse(s.cluster))
@@ -335,6 +345,17 @@ std::vector<cluster_node> check_nodes(std::vector<node_line>& lines, std::vector
     out.push_back(line.node);
   }
   return out;
+}
+
+/// A listener on all addresses is reached under the host of the node's link. One on loopback has no use for others.
+void add_member_urls(const std::string& link, const listener_settings& listen, std::vector<std::string>& urls) {
+  for (const auto& [scheme, address] : {std::pair{"mqtt", listen.mqtt}, {"mqtts", listen.mqtts}, {"ws", listen.ws}, {"wss", listen.wss}}) {
+    const auto at = parse_listener(address);
+    if (!at || at->port == 0 || at->is_loopback() || link.empty())
+      continue;
+    const auto& host = at->is_wildcard() ? link : address;
+    urls.push_back(scheme + ("://" + host.substr(0, host.rfind(':') + 1)) + std::to_string(at->port));
+  }
 }
 
 status verdict(const std::vector<std::string>& problems) {
@@ -481,10 +502,27 @@ std::string node_settings::link_listener() const {
   return !self || self->link.empty() ? std::string{} : listen.link.empty() ? listener_for_link(self->link) : listen.link;
 }
 
+std::vector<std::pair<std::string, std::string>> gateway_listeners::all() const {
+  std::vector<std::pair<std::string, std::string>> out{{"mqtt", mqtt}, {"mqtts", mqtts}, {"ws", ws},
+                                                       {"wss", wss},   {"http", http},   {"https", https}};
+  std::erase_if(out, [](const auto& each) { return each.second.empty(); });
+  return out;
+}
+
+std::string node_settings::gateway_link(const std::string& node_link) const {
+  const auto at = parse_endpoint(node_link);
+  if (!at || gateway.all().empty())
+    return {};
+  return node_link.substr(0, node_link.rfind(':') + 1) + std::to_string(gateway.link_port != 0 ? gateway.link_port : at->port + 1'000);
+}
+
 std::vector<std::pair<std::string, std::string>> node_settings::listeners() const {
   std::vector<std::pair<std::string, std::string>> out{
     {"listen.mqtt", listen.mqtt}, {"listen.mqtts", listen.mqtts}, {"listen.ws", listen.ws}, {"listen.wss", listen.wss},
-    {"admin.listen", admin_listen}, {listen.link.empty() ? "nodes." + name + ".link" : "listen.link", link_listener()}};
+    {"admin.listen", admin_listen}, {listen.link.empty() ? "nodes." + name + ".link" : "listen.link", link_listener()},
+    {"gateway.link_port", gateway_link(link_listener())}};
+  for (const auto& [scheme, address] : gateway.all())
+    out.emplace_back("gateway." + scheme, address);
   std::erase_if(out, [](const auto& each) { return each.second.empty(); });
   return out;
 }
@@ -621,14 +659,17 @@ result<node_settings> parse_settings(std::string_view text, std::string_view ori
     line.node.name = node;
     line.node.zone = out.zone;
   }
+  const auto common_listeners = out.listen;
   for (std::size_t i = 0; i < lines.size(); ++i) {
     // The values of others are checked and forgotten, but for their line.
     node_settings scratch;
+    scratch.listen = common_listeners;
     std::string scratch_data;
     auto others = bind(scratch, scratch_data);
     const bool self = lines[i].node.name == name;
     auto of_line = bind_line(lines[i]);
     take_node(*found_nodes[i].second, lines[i], of_line, self ? keys : others, sections, problems);
+    add_member_urls(lines[i].node.link, self ? out.listen : scratch.listen, out.member_urls);
     if (self)
       own = &lines[i];
     node_keys.insert(node_keys.end(), of_line.begin(), of_line.end());

@@ -26,6 +26,16 @@ struct listener_settings {
   std::string link;                        ///< for other nodes; empty: see listener_for_link
 };
 
+/// For unmodified MQTT and HTTP clients. TLS uses the certificate of `listener_settings`.
+struct gateway_listeners {
+  std::string mqtt, mqtts, ws, wss, http, https;  ///< empty: not listening
+  std::vector<std::string> origins;
+  std::int64_t link_port = 0;                     ///< for the gateways of other nodes; 0: that of the node's link + 1000
+
+  /// The scheme and the address of each that is set.
+  std::vector<std::pair<std::string, std::string>> all() const;
+};
+
 struct limit_settings {
   std::int64_t connections = 20'000;
   std::int64_t unauthenticated_per_address = 256;
@@ -119,6 +129,8 @@ struct node_settings {
   std::vector<cluster_node> nodes;      ///< in the order of the file; empty: the file names none
   std::string admin_listen;             ///< host:port for health and metrics over HTTP; empty: not listening
   listener_settings listen;
+  gateway_listeners gateway;
+  std::vector<std::string> member_urls;  ///< at which the clients of other machines reach the nodes of the file
   limit_settings limits;
   session_life_settings sessions;
   storage_settings storage;
@@ -142,6 +154,8 @@ struct node_settings {
 
   /// Empty: it stands alone.
   std::string link_listener() const;
+  /// The same host as `node_link`, with the port of this node's gateway. Empty: there is no gateway or no link.
+  std::string gateway_link(const std::string& node_link) const;
   /// Key and address of everything on which it listens.
   std::vector<std::pair<std::string, std::string>> listeners() const;
   key_folder keys() const { return {data / "keys", encrypted_by}; }

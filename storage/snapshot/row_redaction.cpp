@@ -57,6 +57,9 @@ std::optional<bytes> redact_row(table::push_subscriptions, bytes_view value) {
   return changed<table::push_subscriptions>(value, [](push_row& what) { what.secret.clear(); });
 }
 
+std::optional<bytes> redact_row(table::gateway_rows, bytes_view value) {
+  return changed<table::gateway_rows>(value, [](gateway_value_row& what) { what.value.clear(); });
+}
 std::optional<bytes> redact_row(table::dead_letters, bytes_view value) {
   return changed<table::dead_letters>(value, [](dead_letter_row& what) {
     what = {what.user, what.index, what.time, what.attempts, what.cause, {}, {}, {}, {}};

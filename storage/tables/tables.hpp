@@ -17,6 +17,7 @@
 #include "storage/tables/bot_rows.hpp"
 #include "storage/tables/deletion_tables.hpp"
 #include "storage/tables/file_tables.hpp"
+#include "storage/tables/gateway_tables.hpp"
 #include "storage/tables/pruning_tables.hpp"
 #include "storage/tables/push_tables.hpp"
 #include "storage/tables/retention_rows.hpp"
@@ -366,7 +367,7 @@ using every = table_list<
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
   file_keys, invocation_states, invocation_order, push_subscriptions, terms_of_letters, letter_counts,
-  pending_erasures, failed_invocations>;
+  pending_erasures, failed_invocations, gateway_leases, gateway_rows>;
 
 } // namespace table
 

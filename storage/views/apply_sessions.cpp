@@ -138,6 +138,15 @@ void apply_session_opened(applying& at, const opened_content& what, entry_result
   at.note(security_kind::login_ok, who.view(), device.view());
 }
 
+/// Each login learns its own outcome from its row.
+void apply_sessions_opened(applying& at, const std::vector<opened_content>& what, entry_result& out) {
+  for (const auto& each : what) {
+    entry_result one;
+    apply_session_opened(at, each, one);
+  }
+  out.code = ec::ok;
+}
+
 void apply_session_renewed(applying& at, const session_renewal& what, entry_result& out) {
   const auto& who = what.key.identity;
   const session_row_key key{who, what.key.client_id};

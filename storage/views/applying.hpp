@@ -27,8 +27,8 @@ struct applying {
   std::vector<std::pair<permalink, bool>> moved{};
   /// The objects in the file bucket whose keys are deleted once everything else of this entry has been applied.
   std::vector<file_object_key> ended_file_keys{};
-  /// The entries whose push subscriptions are redacted at the same time.
-  std::vector<log_index> ended_subscriptions{};
+  /// The items of entries that are redacted at the same time: push subscriptions, and values of gateways.
+  std::vector<std::pair<log_index, std::uint16_t>> ended_items{};
 
   void write_event(event_row event);
   void note(security_kind kind, bytes_view subject, bytes_view object = {}, std::string_view detail = {},

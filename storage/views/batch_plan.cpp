@@ -5,6 +5,7 @@
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/gateway_state.hpp"
 #include "storage/views/level.hpp"
 #include "storage/views/proven_links.hpp"
 #include "storage/views/quota.hpp"
@@ -51,6 +52,8 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
     barred = outcome_code::wrong_key_purpose;
   else if (signer && !signer->stands())
     barred = outcome_code::revoked_key;
+  else if (out.code == ec::taken_over)
+    barred = outcome_code::rate_limited; // like a quota, it refuses only for now
   if (signer)
     out.identity = signer->identity;
   // Stored data: logs at level 1.
@@ -224,10 +227,10 @@ void apply_batch_accepted(applying& at, const batch_content& what, entry_result&
   const auto batch = open_batch(at, what.batch);
   if (!batch)
     return;
+  out.code = is_fence_met(at.txn, what.fence) ? ec::ok : ec::taken_over;
   at.batches.judge_batch(at, *batch, out);
   at.batches.write_messages(at, *batch, what.batch.size(), out.identity);
   at.batches.write_refusals(at, *batch, out);
-  out.code = ec::ok;
 }
 
 } // namespace signet::storage

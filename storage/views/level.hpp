@@ -46,6 +46,8 @@ inline constexpr std::uint32_t level_of_continued_steps = 5;
 inline constexpr std::uint32_t level_of_outcomes = 5;
 /// From this level on, a node acknowledges from its tail file, which an older program would ignore.
 inline constexpr std::uint32_t level_of_tail = 5;
+/// From this level on, gateways keep their state in the log, and the logins of their accounts share entries.
+inline constexpr std::uint32_t level_of_gateway_state = 5;
 /// Lower levels are only replayed.
 inline constexpr std::uint32_t level_served_min = 4;
 

@@ -32,7 +32,7 @@ void end_push_subscriptions(applying& at, const permalink& who, std::span<const 
   for (const auto& device : devices)
     if (const auto current = get<table::push_subscriptions>(at.txn, {who, device})) {
       erase<table::push_subscriptions>(at.txn, {who, device});
-      at.ended_subscriptions.push_back(current->index);
+      at.ended_items.emplace_back(current->index, 0);
     }
 }
 
@@ -46,7 +46,7 @@ void apply_push_changed(applying& at, const push_change& what, entry_result& out
     put<table::push_subscriptions>(at.txn, {what.who, what.device},
                                    {at.index, wall_ms{value(at.now) + push_subscription_ttl_ms}, what.secret});
   else
-    at.ended_subscriptions.push_back(at.index);
+    at.ended_items.emplace_back(at.index, 0);
 }
 
 void describe_push_changed(nlohmann::json& out, const push_change& what, const describe_context&) {

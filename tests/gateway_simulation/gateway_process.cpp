@@ -1,27 +1,25 @@
 #include "tests/gateway_simulation/gateway_process.hpp"
 
+#include "gateway/store/stored_accounts.hpp"
 #include "tests/gateway_simulation/model_connection.hpp"
 
 namespace signet::gateway::simulation {
 
-void delayed_store::submit(change what, std::function<void()> on_durable) {
+void delayed_store::submit(pending_change what) {
   changes_.push_back(std::move(what));
-  if (on_durable)
-    waiters_.push_back(std::move(on_durable));
   if (changes_.size() > 1)
     return;
   loop_.after(loop_.up_to(loop_.one_in(8) ? 100ms : 10ms), [this, alive = std::weak_ptr{alive_}] {
-    if (alive.expired())
-      return;
-    commit(std::exchange(changes_, {}));
-    ++commits_;
-    for (const auto& each : std::exchange(waiters_, {}))
-      each();
+    if (!alive.expired())
+      commit(std::exchange(changes_, {}));
   });
 }
 
-void delayed_store::flush() {
-  for (const auto before = commits_; !changes_.empty() && commits_ == before;)
+void delayed_store::wait_until(stage reached) {
+  const auto is_reached = std::make_shared<bool>(changes_.empty() && !has_unconfirmed());
+  if (!*is_reached)
+    submit({nullptr, [is_reached] { *is_reached = true; }, reached, true});
+  while (!*is_reached)
     client_core::pause_for(5ms);
 }
 
@@ -29,8 +27,14 @@ hosted_account::hosted_account(gateway_process& in, account_config_ptr config)
     : process_{in}, loop_{in.cluster.loop}, config_{std::move(config)}, sender_{in.access, in.disk} {}
 
 void hosted_account::start() {
-  const account_environment environment{loop_,           system_random(),      process_.disk,           process_.names,
-                                        process_.counts, process_.is_stopping, loop_.one_in(5) ? 0 : 10};
+  const account_environment environment{loop_,
+                                        system_random(),
+                                        process_.disk,
+                                        process_.names,
+                                        process_.counts,
+                                        process_.is_stopping,
+                                        loop_.one_in(5) ? 0 : 10,
+                                        loop_.one_in(4) ? 600U : 40'000U};
   account_.emplace(environment, config_, *this);
 }
 
@@ -74,9 +78,8 @@ void hosted_account::post_webhook(received_ptr message) {
   post_later(loop_.up_to(loop_.one_in(30) ? 30s : 50ms), input::webhook_answered{failure});
 }
 
-void hosted_account::commit(std::vector<row_change> changes) {
-  process_.disk.write([changes = std::move(changes)](storage::write_txn& txn) { apply_changes(txn, changes); },
-                      [this] { post(input::commit_finished{}); });
+void hosted_account::commit(std::vector<row_change> changes, bool is_awaited) {
+  commit_rows(process_.disk, std::move(changes), is_awaited, [this] { post(input::commit_finished{}); });
 }
 
 void hosted_account::wake_at(deadline time) {
@@ -92,10 +95,36 @@ bool hosted_account::has_set_aside(std::string_view payload) const {
 }
 
 gateway_process::gateway_process(model_cluster& of, const node_access& to,
-                                 const std::vector<account_config_ptr>& configs)
+                                 const std::vector<account_config_ptr>& configs, const std::string& name)
     : cluster{of}, access{to} {
-  const auto opened = disk.open(access.home.store(), 256 << 20);
-  require(opened.has_value(), "the store does not open");
+  if (!name.empty()) {
+    cluster.gateway = link;
+    cluster.loop.start_job([=, this] { take_over(name, configs); });
+    return;
+  }
+  require(disk.open(access.home.store(), 256 << 20).has_value(), "the store does not open");
+  start_accounts(configs);
+}
+
+void gateway_process::take_over(const std::string& name, const std::vector<account_config_ptr>& configs) {
+  for (standby waiting{*link, codec, name}; !replica; client_core::pause_for(200ms))
+    if (const auto now = accepted(link->ask(gateway_frame::kind::status, {})))
+      replica = waiting.step(*now, false);
+  cluster.loop.trace(name + " has the lease");
+  cluster.loop.start_job([this] {
+    for (;; client_core::pause_for(900ms))
+      (void)replica->renew();
+  });
+  has_failed =
+      !disk.open_replicated(access.home.store(), replica, std::bind_front(&cluster_replica::load, replica), 256 << 20);
+  if (has_failed)
+    return;
+  for (const auto& each : configs)
+    disk.write([each](storage::write_txn& txn) { put_account(txn, *each); });
+  start_accounts(configs);
+}
+
+void gateway_process::start_accounts(const std::vector<account_config_ptr>& configs) {
   for (const auto& each : configs) {
     accounts[each->name] = std::make_shared<hosted_account>(*this, each);
     accounts[each->name]->start();

@@ -1,6 +1,7 @@
 #pragma once
 // One run of the gateway: its real accounts, senders, receivers and store, without threads. Destroying it is a crash.
 
+#include "gateway/replication/standby.hpp"
 #include "gateway/service/account.hpp"
 #include "tests/gateway_simulation/model_cluster.hpp"
 
@@ -10,17 +11,15 @@ namespace signet::gateway::simulation {
 class delayed_store final : public store {
 public:
   explicit delayed_store(event_loop& loop) : loop_{loop} {}
-  void flush() override;
   bool is_full = false;
 
 private:
-  void submit(change what, std::function<void()> on_durable) override;
+  void submit(pending_change what) override;
+  void wait_until(stage reached) override;
   std::uint64_t find_free_bytes() const override { return is_full ? 0 : 1 << 30; }
 
   event_loop& loop_;
-  std::vector<change> changes_;
-  std::vector<std::function<void()>> waiters_;
-  std::uint64_t commits_ = 0;
+  std::vector<pending_change> changes_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 };
 
@@ -40,7 +39,7 @@ private:
   void read(read_request request) override;
   void post_webhook(received_ptr message) override;
   void close_receiver() override { receiver_.reset(); }
-  void commit(std::vector<row_change> changes) override;
+  void commit(std::vector<row_change> changes, bool is_awaited) override;
   void wake_at(deadline time) override;
   void post_later(milliseconds delay, account_input what);
 
@@ -55,16 +54,26 @@ private:
 
 class gateway_process {
 public:
-  gateway_process(model_cluster& of, const node_access& to, const std::vector<account_config_ptr>& configs);
+  /// With a name, it is replicated, and has no accounts until it has taken the lease.
+  gateway_process(model_cluster& of, const node_access& to, const std::vector<account_config_ptr>& configs,
+                  const std::string& name);
   ~gateway_process() { cluster.loop.kill_jobs(); }
 
   model_cluster& cluster;
   const node_access& access;
+  const std::shared_ptr<model_link> link = std::make_shared<model_link>(cluster);
+  const row_codec codec{access.home.load_key().value()};
+  std::shared_ptr<cluster_replica> replica;
+  bool has_failed = false; ///< to load its state
   delayed_store disk{cluster.loop};
   peer_names names{access.home.owner().directory()};
   metrics counts;
   std::atomic<bool> is_stopping{false};
   std::map<std::string, std::shared_ptr<hosted_account>> accounts;
+
+private:
+  void take_over(const std::string& name, const std::vector<account_config_ptr>& configs);
+  void start_accounts(const std::vector<account_config_ptr>& configs);
 };
 
 /// What the simulated clients can reach.
@@ -74,7 +83,7 @@ struct surroundings {
   std::unique_ptr<gateway_process> gateway{}; ///< null while it is down
 
   std::shared_ptr<hosted_account> find(const std::string& name) const {
-    return gateway ? gateway->accounts.at(name) : nullptr;
+    return gateway && gateway->accounts.contains(name) ? gateway->accounts.at(name) : nullptr;
   }
 };
 

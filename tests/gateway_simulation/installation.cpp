@@ -47,10 +47,15 @@ void installation::announce_keys() {
   cluster_.loop.run_for(1s);
 }
 
+void installation::forget_histories() {
+  for (const auto& [who, identity] : cluster_.identities)
+    std::filesystem::remove_all(identity.directory / "read");
+}
+
 void installation::restore(bool is_old) {
+  forget_histories();
   std::filesystem::remove_all(access_.home.store());
   for (const auto& [who, identity] : cluster_.identities) {
-    std::filesystem::remove_all(identity.directory / "read");
     const auto keys = list_directory(identity.directory / "reading").value();
     for (const auto& each : keys)
       if (is_old && !each.has_extension())

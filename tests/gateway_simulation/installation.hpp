@@ -17,6 +17,8 @@ public:
   /// The gateway must be down for the rest.
   /// As from a backup: without the store and the read histories. An old backup also lacks the readers' keys.
   void restore(bool is_old);
+  /// As on another machine of a replicated gateway.
+  void forget_histories();
   /// A newer backup is restored too. Returns whether any key was missing.
   bool return_keys();
   void damage_row();

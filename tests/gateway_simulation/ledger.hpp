@@ -4,6 +4,8 @@
 #include "messages/bytes.hpp"
 #include "tests/gateway_simulation/event_loop.hpp"
 
+#include <set>
+
 namespace signet::gateway::simulation {
 
 struct message_record {
@@ -16,6 +18,7 @@ struct message_record {
   bool is_processed = false;                    ///< by a reader of its recipient
   bool is_owed_locally = false;                 ///< to the persistent subscriber within its own account
   unsigned attempts = 0, local_deliveries = 0;
+  std::set<const void*> owed_to{}; ///< the readers with a persistent session that have not processed it
 };
 
 class ledger {

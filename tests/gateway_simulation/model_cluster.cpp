@@ -4,6 +4,13 @@
 
 namespace signet::gateway::simulation {
 
+/// Mostly, the saves and the batch go to the same node.
+bool model_cluster::is_fence_met() {
+  if (gateway && !loop.one_in(10))
+    gateway->deliver_all();
+  return !gateway || state.lease.is_met(gateway->fence);
+}
+
 receipt model_cluster::take_batch(bytes_view raw) {
   const auto batch = std::make_shared<const stored_batch>(stored_batch::open(raw).value());
   receipt out;
@@ -104,13 +111,18 @@ void model_cluster::move_cursor(const permalink& who, std::uint64_t position) {
 void model_cluster::fail_connections(bool silently) {
   for (const auto& [socket, each] : connections)
     each->interrupt(silently);
+  if (gateway)
+    gateway->interrupt();
 }
 
 void model_cluster::restore(const replicated_state& backup) {
   fail_connections(false);
   state = backup;
   restored_at_ = loop.cluster_time();
+  state.lease.now.restored_ms = value(restored_at_);
   records.has_restored_cluster = true;
+  if (gateway)
+    records.note_store_loss();
   away_until = loop.now() + 1s;
 }
 

@@ -4,6 +4,7 @@
 #include "clients/cpp/encryption_keys.hpp"
 #include "messages/envelope/receipt.hpp"
 #include "tests/gateway_simulation/ledger.hpp"
+#include "tests/gateway_simulation/model_lease.hpp"
 
 namespace signet::gateway::simulation {
 
@@ -27,9 +28,12 @@ struct model_cluster {
     std::map<permalink, person> people;
     std::map<std::pair<public_key, permalink>, std::vector<link>> lanes;
     std::uint64_t index = 1, keys_changed_at = 0;
+    model_lease lease;
   };
 
   model_cluster(event_loop& in, ledger& messages) : loop{in}, records{messages} {}
+  /// Whether the cluster would accept a batch of the running gateway now.
+  bool is_fence_met();
   receipt take_batch(bytes_view raw);
   nlohmann::json answer_readers(const permalink& who, const public_key& device, const nlohmann::json& request);
   /// It checks that a reader has processed every message up to there.
@@ -46,6 +50,7 @@ struct model_cluster {
   std::map<permalink, client_core::own_identity> identities;
   replicated_state state;
   std::map<int, model_connection*> connections; ///< by socket
+  std::shared_ptr<model_link> gateway;          ///< of the running gateway, if it is replicated
   int last_socket = 0;
   std::uint32_t packet_bytes_max = 1 << 20;
   deadline away_until{}, over_quota_until{};

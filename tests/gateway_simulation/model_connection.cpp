@@ -76,13 +76,19 @@ void model_connection::take(const mqtt::auth&) {
 void model_connection::take(const mqtt::subscribe& packet) {
   send(mqtt::suback{packet.id, {}, std::vector(packet.filters.size(), mqtt::reason_code::granted_qos_1)});
   if (packet.filters.front().filter == client_core::inbox_topic)
-    delivered_ = cluster_.state.people[user_.who].cursor;
+    delivered_ = start_.value_or(cluster_.state.people[user_.who].cursor);
   deliver();
 }
 
 void model_connection::take(const mqtt::publish& packet) {
+  if (packet.topic == client_core::outbox_topic && !cluster_.is_fence_met())
+    return interrupt(false);
   if (packet.topic == client_core::outbox_topic) {
     send(client_core::receipts_topic, make_receipt(cluster_.take_batch(packet.payload)));
+  } else if (packet.topic == client_core::session_topic) {
+    if (const auto asked = read_session_request(packet.payload).value();
+        const auto* from = std::get_if<deliver_from_request>(&asked))
+      start_ = value(from->first) - 1;
   } else if (packet.topic == "signet/v1/ack") {
     cluster_.move_cursor(user_.who, value(read_position(packet.payload).value()));
   } else if (packet.topic == "signet/v1/readers") {

@@ -45,6 +45,7 @@ private:
   std::function<void()> on_readable_;
   login_hello user_;
   std::optional<std::uint64_t> delivered_; // once the inbox is subscribed to
+  std::optional<std::uint64_t> start_;     // if the reader has asked for another one than its cursor
   unsigned deliveries_in_flight_ = 0;
 };
 

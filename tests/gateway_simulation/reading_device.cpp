@@ -1,6 +1,7 @@
 #include "tests/gateway_simulation/reading_device.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
+#include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway::simulation {
 
@@ -9,6 +10,10 @@ reading_device::reading_device(surroundings& in, device_settings how, std::strin
     : device{in, std::move(how)}, filter_{std::move(filter)}, work_time_{work_time} {
   if (settings_.version == mqtt::protocol_version::v5 && in.loop.one_in(2))
     receive_maximum_ = 3;
+}
+
+bool reading_device::is_owed(const std::string& topic) const {
+  return is_subscribed_ && settings_.is_persistent && work_time_ && mqtt::matches(filter_, topic);
 }
 
 void reading_device::forget_work() {
@@ -81,6 +86,7 @@ void reading_device::process(const mqtt::publish& packet) {
     return;
   }
   record.is_processed = true;
+  record.owed_to.erase(this);
   const auto id = packet.props.find_user("signet-id");
   const bool is_exactly_once = id && packet.quality == mqtt::qos::exactly_once && settings_.is_persistent &&
                                !records.has_lost_store && !records.has_restored_cluster;

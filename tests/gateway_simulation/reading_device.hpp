@@ -12,6 +12,8 @@ public:
   reading_device(surroundings& in, device_settings how, std::string filter, std::optional<milliseconds> work_time);
   void reboot();
   bool is_subscribed() const { return is_subscribed_; }
+  /// Whether it must get a message on this topic, whatever other readers do.
+  bool is_owed(const std::string& topic) const;
 
 private:
   void on_connected(bool is_present) override;

@@ -46,6 +46,9 @@ void scenario::send(const std::string& topic, std::size_t count, std::size_t pad
   message_record record{topic, loop_.cluster_time(), ttl_s, true};
   record.is_owed_locally =
       sender < publishers_.size() && readers_.front().is_subscribed() && ttl_s == 0 && topic.ends_with("/reading");
+  for (const auto& each : readers_)
+    if (topic == "to/sink/reading" && ttl_s == 0 && &each != &readers_.front() && each.is_owed("from/source/reading"))
+      record.owed_to.insert(&each);
   const auto& account = home_.accounts().at(source);
   for (std::size_t i = 0; i < count; ++i)
     if (sender < publishers_.size())
@@ -100,24 +103,52 @@ void scenario::send_past_stuck_reader() {
     require(false, *unfinished + " while another reader is stuck");
 }
 
-void scenario::restart(const std::function<void()>& meanwhile) {
+void scenario::kill_gateway() {
   loop_.trace("the gateway is killed");
   world_.gateway.reset();
   for (auto& each : publishers_)
     each.lose_connection(true);
   for (auto& each : readers_)
     each.lose_connection(true);
+}
+
+void scenario::start_gateway() {
+  if (is_replicated_ && (holder_.empty() || loop_.one_in(2))) {
+    holder_ = "machine-" + std::to_string(loop_.below(1'000));
+    home_.forget_histories();
+  }
+  world_.gateway = std::make_unique<gateway_process>(cluster_, home_.access(), home_.accounts(), holder_);
+}
+
+void scenario::restart(const std::function<void()>& meanwhile) {
+  kill_gateway();
   meanwhile();
   loop_.run_for(10ms + loop_.up_to(1s));
-  world_.gateway = std::make_unique<gateway_process>(cluster_, home_.access(), home_.accounts());
+  start_gateway();
+}
+
+/// A former holder keeps serving for a while, which must do no harm.
+void scenario::watch_lease() {
+  if (const auto& process = world_.gateway;
+      process && process->replica && (process->has_failed || !process->replica->is_current())) {
+    kill_gateway();
+    start_gateway();
+  }
+  loop_.after(loop_.up_to(4s), [this] { watch_lease(); });
 }
 
 void scenario::inject(fault what) {
   loop_.trace("fault " + std::to_string(static_cast<int>(what)));
   auto& reader = readers_.at(loop_.below(readers_.size()));
-  auto& disk = world_.gateway->disk;
+  const auto set_disk_full = [&](bool is_full) {
+    world_.gateway->disk.is_full = is_full;
+    world_.gateway->disk.measure_space();
+  };
   const bool is_silent = loop_.one_in(3);
+  if (is_replicated_ && (what == fault::gateway_restore || what == fault::damaged_row))
+    what = fault::takeover;
   switch (what) {
+    case fault::takeover: return cluster_.state.lease.claim("another machine");
     case fault::lost_connection:
       return loop_.one_in(2) ? reader.lose_connection(is_silent)
                              : publishers_.at(loop_.below(publishers_.size())).lose_connection(is_silent);
@@ -136,18 +167,17 @@ void scenario::inject(fault what) {
       return cluster_.fail_connections(false);
     case fault::quota: cluster_.over_quota_until = loop_.now() + loop_.up_to(2s); return;
     case fault::full_disk:
-      disk.is_full = true;
-      disk.measure_space();
+      set_disk_full(true);
       send_something();
       loop_.run_for(loop_.up_to(1s));
-      disk.is_full = false;
-      return disk.measure_space();
+      return set_disk_full(false);
     case fault::count: return;
   }
 }
 
 void scenario::run() {
   restart();
+  watch_lease();
   add_clients();
   // Each seed has only some kinds of faults, so that those which excuse a duplicate do not hide the others.
   std::vector faults{fault::lost_connection, fault::crash};
@@ -183,6 +213,8 @@ std::optional<std::string> scenario::find_unfinished() const {
       return "message " + std::to_string(i) + " gets no answer";
     if (each.is_owed_locally && !each.is_refused && each.local_deliveries == 0 && !records_.has_lost_store)
       return "message " + std::to_string(i) + " does not reach the session in its own account";
+    if (each.was_accepted && !each.owed_to.empty() && !records_.has_lost_store && !records_.has_restored_cluster)
+      return "message " + std::to_string(i) + " does not reach each persistent session";
   }
   for (const auto& [who, person] : cluster_.state.people)
     for (const auto& each : person.inbox)

@@ -32,6 +32,7 @@ private:
     packet_limit,
     quota,
     full_disk,
+    takeover,
     count
   };
 
@@ -44,12 +45,17 @@ private:
   void send_past_stuck_reader();
   void inject(fault what);
   void restart(const std::function<void()>& meanwhile = [] {});
+  void kill_gateway();
+  void start_gateway();
+  void watch_lease();
   std::optional<std::string> find_unfinished() const;
   void wait_until_finished();
   void check_outcomes() const;
 
   event_loop& loop_;
   const std::ostringstream& log_;
+  const bool is_replicated_ = loop_.one_in(2);
+  std::string holder_; // the name of the running process
   ledger records_;
   model_cluster cluster_{loop_, records_};
   installation home_{cluster_};

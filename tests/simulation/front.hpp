@@ -69,6 +69,7 @@ private:
   void act(connection&, out::find_proof&) {}
   void act(connection&, out::service_request&) {}
   void act(connection&, out::ask_picture&) {}
+  void act(connection&, out::serve_gateway&) {}
   void act(connection&, out::report& what);
   void act(connection& c, out::send& what);
   void act(connection& c, out::close_link&);

@@ -452,6 +452,7 @@ private:
   void take(out::follow&) {}
   void take(out::erase&) {}
   void take(out::service_request&) {}
+  void take(out::serve_gateway&) {}
   void take(out::ask_inbox&) { ++inbox_asked; }
   void take(out::leave_inbox&) { ++inbox_left; }
   void take(out::move_cursor& what) {

@@ -108,7 +108,7 @@ signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin
 set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The gateway: unmodified MQTT and HTTP clients.
-foreach(name IN ITEMS access actors clients commands conformance delivery failover firmware fleet http idle isolation kills mqtt removals sessions)
+foreach(name IN ITEMS access actors clients commands conformance delivery failover firmware fleet http idle in_cluster isolation kills mqtt removals sessions takeover)
   signet_python_test(gateway gateway_${name} 240)
 endforeach()
 set_tests_properties(system_gateway_clients system_gateway_kills system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)
@@ -238,7 +238,7 @@ set_tests_properties(system_cluster_demo PROPERTIES RESOURCE_LOCK ports_of_tools
 # The default run shortens some periods and limits of the product. CI also runs these cases with the real ones.
 signet_system_test(real_limits 900 COMMAND "${SIGNET_TEST_PYTHON}" -m unittest
   tests.system.gateway.test_gateway_idle.IdleInbox
-  tests.system.gateway.test_gateway_delivery.Delivery.test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded
+  tests.system.gateway.test_gateway_delivery.Delivery.test_neither_unwanted_messages_nor_an_absent_reader_stop_the_others
   tests.system.bucket.test_disaster.Disaster.test_three_nodes_and_a_bucket)
 set_property(TEST system_real_limits APPEND PROPERTY ENVIRONMENT_MODIFICATION SIGNET_SMALL_SCALE=unset:)
 signet_only_in_ci(system_real_limits)

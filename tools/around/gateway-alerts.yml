@@ -8,7 +8,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          next: "systemctl status signet-gateway"
+          next: "read the log of its node, or of signet-gateway"
       - alert: SignetGatewayStalled
         expr: signet_gateway_accounts_stalled > 0
         for: 2m
@@ -16,6 +16,19 @@ groups:
         annotations:
           summary: "{{ $value }} accounts of {{ $labels.instance }} cannot send"
           next: "look for sending_stalled in its log"
+      - alert: SignetGatewayFewNodes
+        expr: signet_gateway_nodes_usable < clamp_max(signet_gateway_nodes_known, 2)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can use only {{ $value }} nodes"
+          next: "look for node_unusable in its log"
+      - alert: SignetGatewayReaderExpired
+        expr: increase(signet_gateway_readers_expired_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has removed a reader that stayed away"
+          next: "look for reader_expired in its log"
       - alert: SignetGatewayDiskFull
         expr: signet_gateway_disk_full == 1
         labels: {severity: critical}

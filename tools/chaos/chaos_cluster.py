@@ -14,6 +14,7 @@ from tools.chaos.links import Links
 
 from tests.system.support import cluster as harness
 from tests.system.support.commands import Workspace, binary  # noqa: F401  (the chaos scripts import binary from here)
+from tests.system.support.processes import free_ports
 
 FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1"
 NAMES = "abcdefghijklmnopqrstuvwxyz"
@@ -63,6 +64,7 @@ class Node(harness.Member):
         self.clock_file = self.directory / "clock"
         self.clock_file.write_text("+0")
         self.paused = False
+        self.gateway_port, self.gateway_link = free_ports(2)
 
     def copy_store(self, target):
         """The data directory as it stands, without sockets."""
@@ -96,8 +98,10 @@ class Node(harness.Member):
         assert not self.running()
         clock = dict(LD_PRELOAD=FAKETIME, DONT_FAKE_MONOTONIC="1", FAKETIME_CACHE_DURATION="1",
                      FAKETIME_TIMESTAMP_FILE=str(self.clock_file), FAKETIME_DONT_RESET="1")
+        # An older release ignores these variables, and would refuse the same keys in its file.
+        gateway = dict(SIGNET_GATEWAY_HTTP=f"{self.ip}:{self.gateway_port}", SIGNET_GATEWAY_LINK_PORT=str(self.gateway_link))
         with open(self.directory / "node.out", "ab") as out:
-            super().start(out, **(clock if self.cluster.fake_clocks else {}))
+            super().start(out, **(clock if self.cluster.fake_clocks else {}), **(gateway if self.cluster.runs_gateway else {}))
 
     def exited(self, expected):
         """Records the end of the process. Returns its code."""
@@ -166,8 +170,10 @@ class Cluster(harness.Cluster):
 
     directory_prefix = "signet-chaos-"
 
-    def __init__(self, count, settings, disk_mib=0, fake_clocks=False, echo=True, proxy_seed=None, linked=None):
+    def __init__(self, count, settings, disk_mib=0, fake_clocks=False, echo=True, proxy_seed=None, linked=None,
+                 runs_gateway=False):
         super().__init__("", linked=count > 1 if linked is None else linked)
+        self.runs_gateway = runs_gateway
         self.history_folder = self.directory / "history"
         self.history_folder.mkdir()
         self.history = History(self.history_folder / "driver.history.jsonl")

@@ -36,7 +36,7 @@ std::vector<std::string> node_urls(const common_flags& common) {
 result<std::unique_ptr<client>> connect_to_any(const home& where, const own_identity& who,
                                                const client_options& options, const common_flags& common,
                                                const warning_handler& warn) {
-  if (common.fallback_nodes.empty())
+  if (client_core::with_members(where, node_urls(common)).size() == 1)
     return client::connect(where, who, options);
   // A mistyped URL must be reported now, and not when the other nodes have failed.
   for (const auto& url : node_urls(common))

@@ -20,12 +20,15 @@ inline constexpr int exit_configuration = 73;  ///< a flag, a file, a name that 
 int exit_code_of(ec code);
 
 /// What the user asked for before the subcommand, or after it.
+inline constexpr const char* default_node_url = "mqtt://127.0.0.1:1883";
+
 struct common_flags {
   bool json = false;
   std::string home;
   std::string node;
   std::string key_file;  ///< see unlocking.hpp
   std::vector<std::string> fallback_nodes{};  ///< what --node lists after `node`
+  std::string gateway_data{};  ///< the data directory of the node whose gateway a command changes
 };
 
 /// Prints the error to stderr (and as JSON to stdout with --json) and gives the exit code.

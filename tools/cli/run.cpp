@@ -78,7 +78,7 @@ int run(int argc, char** argv) {
   ::setrlimit(RLIMIT_CORE, &none);
   invocation call;
   const char* node = std::getenv("SIGNET_NODE");
-  select_nodes(node && *node ? node : "mqtt://127.0.0.1:1883", call.flags);
+  select_nodes(node && *node ? node : default_node_url, call.flags);
   CLI::App app{"Signet: signed messages over MQTT, durable and in order, to people and to bots."};
   app.name("signet");
   app.set_version_flag("--version", std::string("signet ") + SIGNET_VERSION);

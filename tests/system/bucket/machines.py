@@ -18,12 +18,14 @@ class Machine(Member):
     def __init__(self, directory, name):
         directory.mkdir()
         super().__init__(types.SimpleNamespace(directory=directory, conf=directory / "cluster.conf"), name)
-        self.mqtts, self.metrics = free_ports(2)
+        self.mqtts, self.metrics, self.gateway_mqtts, self.gateway_https, self.gateway_link = free_ports(5)
 
     def environment(self):
         ports = {"LISTEN_MQTT": self.mqtt, "LISTEN_MQTTS": self.mqtts, "ADMIN_LISTEN": self.metrics}
+        ports |= {"GATEWAY_MQTTS": self.gateway_mqtts, "GATEWAY_HTTPS": self.gateway_https}
         listeners = {f"SIGNET_{key}": f"127.0.0.1:{port}" for key, port in ports.items()}
         settings = {"SIGNET_LISTEN_WSS": "", "SIGNET_STORAGE_FREE_PERCENT_MIN": "0"}
+        settings["SIGNET_GATEWAY_LINK_PORT"] = str(self.gateway_link)
         return Workspace.environment(self) | listeners | settings | scaled(small=SHORT_PERIODS, full={})
 
     def install_certificate(self):

@@ -78,6 +78,10 @@ class Gateway(Server):
             samples = [line.rsplit(" ", 1) for line in got.read().decode().splitlines() if line and line[0] != "#"]
         return {name.removeprefix("signet_gateway_"): float(value) for name, value in samples}
 
+    def wait_until_acknowledged(self, total: float) -> None:
+        """Unlike reading the inbox over HTTP, this adds no reader to an account."""
+        wait_for(f"{total} acknowledgements", lambda: self.metrics()["messages_acknowledged_total"] >= total)
+
     def threads(self) -> int:
         return len(list(pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()))
 

@@ -161,7 +161,6 @@ class Actors(GatewayTest):
             )
             statuses = [each.status for each in answers]
         self.assertEqual(sorted(statuses), [200] + [410] * 7)
-        self.assertFalse(self.gateway.log_lines("readers_overlap", "links"))
         wait_for("the signal", lambda: self.state("once") == {"n": str(statuses.index(200))})
         self.stranger.request("GET", path, status=410)
 

@@ -99,8 +99,6 @@ class Clients(MqttTest):
 
     def test_paho_with_its_defaults_on_each_listener(self) -> None:
         account = self.add_account()
-        # The default QoS is 0, so the message stays in the inbox and each client gets it.
-        self.gateway.send(account.name, "hello")
         cases = {
             "mqtt": {},
             "mqtts": {"protocol": paho.MQTTv5},
@@ -114,20 +112,24 @@ class Clients(MqttTest):
             if listener in ("mqtts", "wss"):
                 client.tls_set_context(ssl.create_default_context(cafile=self.gateway.certificate))
             client.on_connect = lambda connected, *_: connected.subscribe("from/#")
+            client.on_subscribe = lambda _, into, *_granted: into.put("subscribed")
             client.on_message = lambda _, into, message: into.put((message.topic, message.payload))
             client.connect("127.0.0.1", self.gateway.ports[listener])
             client.loop_start()
             self.addCleanup(client.loop_stop)
             self.addCleanup(client.disconnect)
-            self.assertEqual(arrived.get(timeout=30), ("from/bob", b"hello"), listener)
+            self.assertEqual(arrived.get(timeout=30), "subscribed")
+            self.gateway.send(account.name, listener)
+            self.assertEqual(arrived.get(timeout=30), ("from/bob", listener.encode()))
             client.publish("to/bob", listener)
         self.assertCountEqual(self.bodies_from(account, len(cases)), [listener.encode() for listener in cases])
 
     def test_mqtt_js_with_its_defaults(self) -> None:
         account = self.add_account()
-        self.gateway.send(account.name, "hello")
         urls = [self.address("mqtt"), self.address("ws")]
-        self.assertEqual(javascript(MQTT_JS, account.name, account.password, *urls), "from/bob hello\nfrom/bob hello")
+        for url in urls:
+            self.gateway.send(account.name, url)
+            self.assertEqual(javascript(MQTT_JS, account.name, account.password, url), f"from/bob {url}")
         self.assertCountEqual(self.bodies_from(account, len(urls)), [url.encode() for url in urls])
 
     def test_messages_verify_at_the_javascript_client_and_are_private(self) -> None:

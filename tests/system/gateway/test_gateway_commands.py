@@ -135,7 +135,7 @@ class Commands(GatewayTest):
 
     def test_set_clears_first_and_then_adds(self) -> None:
         lamp = self.stopped.add_account("lamp", "--allow", "bob", "--send", "a=b/#=bob", "--preset", "tasmota")
-        self.assertEqual((self.listed()["at_most_once"], self.listed()["max_delivery_bytes"]), (True, 1200))
+        self.assertEqual(self.listed()["max_delivery_bytes"], 1200)
         added = ("--allow", "bob", "--allow", "*", "--receive", "bob=cmnd/#", "--ignore", "debug", "--max-delivery", 0)
         self.stopped.command("gateway", "set", *added, "--clear", "ignore", "--clear", "at-most-once", "lamp")
         expected = {

@@ -102,15 +102,38 @@ class Delivery(MqttTest):
         self.gateway.restart()
         self.assert_unacknowledged(account, [b"one", b"two"])
 
-    def test_qos_0_acknowledges_only_with_at_most_once(self) -> None:
-        keeping, discarding = self.add_account(), self.add_account("--at-most-once")
-        for account, left in ((keeping, [b"once"]), (discarding, [])):
-            self.gateway.send(account.name, "once")
-            reader = self.subscriber(account, "from/#", qos=0)
-            self.assertEqual([(each["qos"], each["payload"]) for each in reader.take()], [(0, b"once")])
-            reader.disconnect()
-            self.assert_unacknowledged(account, left)
-        self.gateway.wait_for_log("delivered_with_qos_0", keeping.name)
+    def test_qos_0_is_at_most_once_even_across_a_kill(self) -> None:
+        account = self.add_account()
+        self.gateway.send(account.name, "once")
+        reader = self.subscriber(account, "from/#", qos=0)
+        self.assertEqual([(each["qos"], each["payload"]) for each in reader.take()], [(0, b"once")])
+        self.gateway.restart()
+        self.assert_unacknowledged(account, [])
+
+    def test_each_durable_reader_has_its_own_position(self) -> None:
+        account = self.add_account()
+        polling = Client(self.gateway, account)
+
+        def resume(name: str) -> Device:
+            device = self.connect(account, V311, name, clean=False)
+            device.subscribe("$share/workers/from/#" if name == "worker" else "from/#")
+            return device
+
+        self.assertEqual(polling.inbox(), [])
+        for name in "first", "second", "worker":
+            resume(name).disconnect()
+        self.send_lines(account, "one", "two")
+        for name in "first", "second", "worker":
+            device = resume(name)
+            self.assertEqual(device.read(2), [("from/bob", b"one"), ("from/bob", b"two")], name)
+            device.disconnect()
+            self.stop_and_start()
+        first, second = polling.inbox()
+        polling.acknowledge(first, second)
+        self.gateway.send(account.name, "for nobody")
+        polling.request("DELETE", f"/v1/inbox/{polling.wait_for_inbox(1)[0]['id']}?all=true", status=204)
+        self.gateway.send(account.name, "three")
+        self.assertEqual(resume("first").read(), [("from/bob", b"three")])
 
     def test_a_message_that_matches_no_filter_neither_blocks_nor_is_lost(self) -> None:
         account = self.add_account()
@@ -148,7 +171,7 @@ class Delivery(MqttTest):
         self.assertEqual([len(Client(self.gateway, each).inbox()) for each in accounts], list(kept.values()))
 
     def test_a_message_above_max_delivery_is_skipped_reported_and_kept(self) -> None:
-        account = self.add_account("--max-delivery", 256, "--at-most-once")
+        account = self.add_account("--max-delivery", 256)
         before = self.gateway.metrics()["deliveries_too_large_total"]
         self.send_lines(account, "x" * 256, "small")
         reader = self.subscriber(account, "from/#", qos=0, version=V311)
@@ -186,23 +209,24 @@ class Delivery(MqttTest):
         line = self.gateway.wait_for_log("delivery_too_large", account.name)
         self.assertIn(f"topic={json.dumps('from/bob/' + kind)} ", line)
 
-    def test_a_message_behind_too_many_unacknowledged_ones_waits_until_they_are_discarded(self) -> None:
-        # The last delivery below the limit can exceed it. The messages fit into the gateway's cache of 4 MiB only in the small form.
-        limit, count = scaled(small=(1_024, 3_500), full=(65_536, 68_000))
+    def test_neither_unwanted_messages_nor_an_absent_reader_stop_the_others(self) -> None:
+        limit, count = scaled(small=(1_024, 3_500), full=(40_000, 68_000))
         self.addCleanup(self.gateway.restart)
-        self.gateway.restart(**scaled(small={"SIGNET_TEST_UNACKNOWLEDGED_MAX": str(limit)}, full={}))
+        self.gateway.restart(**scaled(small={"SIGNET_TEST_UNSETTLED_MAX": str(limit)}, full={}))
         account = self.add_account()
         self.gateway.add_person("mallory")
+        absent = self.connect(account, V311, "absent", clean=False)
+        absent.subscribe("from/bob/backlog")
+        absent.disconnect()
         self.gateway.send(account.name, "x", "--count", count, "--privacy", "off", author="mallory")
+        self.gateway.send(account.name, "x", "--count", count, "--privacy", "off", "--type", "backlog")
         self.gateway.send(account.name, "wanted")
-        reader = self.subscriber(account, "from/bob")
-        self.gateway.wait_for_log("too_many_unacknowledged", account.name, "--ignore")
-        self.assertGreaterEqual(self.gateway.metrics()["messages_unacknowledged"], limit)
-        reader.ping()
-        self.assertEqual(reader.deliveries, [])
-        self.gateway.command("gateway", "set", account.name, "--ignore", "from/mallory/#")
-        wait_for("the discarding", lambda: self.gateway.metrics()["messages_ignored_total"] >= count, 120)
-        self.assertEqual(reader.read(), [("from/bob", b"wanted")])
+        self.assertEqual(self.subscriber(account, "from/bob").read(), [("from/bob", b"wanted")])
+        self.assertLess(self.gateway.metrics()["messages_unacknowledged"], 2 * limit)
+        self.assertGreater(self.gateway.metrics()["messages_unwanted_total"], 0)
+        self.gateway.wait_for_log("reader_behind", account.name, "session absent")
+        returned = self.connect(account, V311, "absent", clean=False)
+        self.assertEqual(returned.read(count), [("from/bob/backlog", b"x")] * count)
 
     def test_the_contents_of_an_expired_message_are_not_delivered(self) -> None:
         read_last = ("inbox", "--as", "bob", "--from", 1, "--limit", 1, "--wait", 30)  # no other test writes to bob

@@ -20,11 +20,13 @@ class Failover(unittest.TestCase):
         self.follower = self.cluster.followers()[0]
 
     def start_gateway(self, *urls: str) -> None:
-        """Its account has one message from bob."""
+        """Its account has one message from bob, and tries the nodes in this order."""
         self.gateway = Gateway(self.cluster, list(urls))
         self.addCleanup(self.gateway.shut_down)
         self.gateway.add_person("bob")
         self.client = Client(self.gateway, self.gateway.add_account("device", "--allow", "*"))
+        shift = int(self.client.account.permalink[:2], 16) % len(urls)  # the gateway spreads its accounts by this
+        self.gateway.node_urls = [*urls[-shift:], *urls[:-shift]]
         self.gateway.start()
         (self.sent,) = self.gateway.send(self.client.account.permalink, "command")
 

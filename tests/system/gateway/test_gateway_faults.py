@@ -50,7 +50,8 @@ class GatewayFaults(FaultTest):
         client, sent = self.client(), []
         for failpoint in ("gateway_signed", "gateway_accepted", "gateway_recorded"):
             for key, query in ((failpoint, {}), (f"{failpoint} file", {"name": "note.txt"})):
-                self.gateway.restart(SIGNET_FAILPOINTS=f"{failpoint}=kill@1")
+                self.gateway.stop()  # after a kill, the last message could reach the failpoint again
+                self.gateway.start(SIGNET_FAILPOINTS=f"{failpoint}=kill@1")
                 self.assertRaises(ConnectionError, client.post, "bob", key.encode(), key, **query)
                 self.assertEqual(self.gateway.process.wait(30), -signal.SIGKILL)
                 self.gateway.start()
@@ -129,8 +130,10 @@ class GatewayFaults(FaultTest):
                 client.post(healthy.account.name, client.account.name.encode())
                 self.assertEqual(stream.next_message()["text"], client.account.name)
         healthy.request("GET", "/readyz")
+        before = self.gateway.metrics()["messages_acknowledged_total"]
         delivery.answer(200)
-        wait_for("the webhook's acknowledgement", lambda: not hanging.inbox())
+        self.gateway.wait_until_acknowledged(before + 1)
+        self.assertEqual(hanging.inbox(), [])
 
 
 class ClusterFaults(FaultTest):
@@ -435,7 +438,7 @@ class Erasure(FaultTest):
         stored = (self.node.home / "gateway/store/data.mdb").read_bytes()
         self.assertFalse(b"secret answer" in stored or b"retained contents" in stored, "readable after deletion")
 
-        self.gateway.shut_down()  # otherwise the log lines below could be from this process
+        self.gateway.stop()  # otherwise the log lines below could be from this process
         self.administer("member", "erase", erased.account.permalink)
         self.administer("member", "ban", banned.account.permalink)
         self.gateway.start()  # it checks at its start, and then every minute
@@ -448,7 +451,7 @@ class Erasure(FaultTest):
             lambda: client.post(erased.account.name, b"question", key="q", wait=30).json["reply"] == gone,
         )
         self.assertEqual(self.retained(banned.account), [b"retained contents"])
-        self.gateway.command("gateway", "set", erased.account.name, "--at-most-once")  # it can log in again
+        self.gateway.command("gateway", "set", erased.account.name, "--max-delivery", 0)  # it can log in again
         self.assertEqual(self.retained(erased.account), [])
 
     def test_a_reader_that_returns_does_not_get_what_was_unsent_meanwhile(self) -> None:
@@ -506,7 +509,6 @@ class Erasure(FaultTest):
             sender.post(account.name, b"%d" % number)
         sent = fast.read(20)
         fast.ping()
-        self.gateway.wait_for_log("readers_overlap", account.name)
         while not self.gateway.log_lines("reader_missed_messages", account.name):  # for the stalled one
             self.assertEqual([each.read() for each in slow], [[sent.pop(0)]] * 2)
             for each in slow:

@@ -39,8 +39,8 @@ class DeviceFile(MqttTest):
             self.assertTrue(self.settings()[f"form-{number}"]["at_most_once"])
 
     def test_a_cell_overrides_the_preset(self):
-        self.add(b"name,preset,at-most-once\nusual,tasmota,\ncareful,tasmota,FALSE\n", "--allow", "bob")
-        self.assertEqual([self.settings()[name]["at_most_once"] for name in ("usual", "careful")], [True, False])
+        self.add(b"name,preset,max-delivery\nusual,tasmota,\nlarge,tasmota,4000\n", "--allow", "bob")
+        self.assertEqual([self.settings()[name]["max_delivery_bytes"] for name in ("usual", "large")], [1200, 4000])
 
     def test_title_rows_and_decimals(self):
         self.add(b"Meters, hall 3;;\n;;\nName;Max delivery;At most once\ntitled;2000.0;1.0\nblank;;\n")

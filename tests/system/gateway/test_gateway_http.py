@@ -372,14 +372,21 @@ class Webhooks(HttpTest):
     def test_signed_deliveries_are_retried_in_order_and_redirects_are_not_followed(self) -> None:
         client = self.client("--webhook", self.endpoint.url())
         self.fill_inbox(client, "first", "second")
-        deliveries = []
+        deliveries, before = [], self.gateway.metrics()["messages_acknowledged_total"]
         for status in (307, 204, 500, 200):
             deliveries.append(self.endpoint.next_delivery())
             deliveries[-1].answer(status, Location=self.endpoint.url("/elsewhere"))
+        self.gateway.wait_until_acknowledged(before + 2)
         self.assertEqual(texts([each.message for each in deliveries]), ["first", "first", "second", "second"])
         self.assertEqual({each.path for each in deliveries}, {"/hook"})
         self.assertTrue(all(each.is_signed_with(client.account.webhook_secret) for each in deliveries))
-        wait_for("the acknowledgements", lambda: not client.inbox())
+        self.assertEqual(client.inbox(), [])
+
+    def assert_answer_settles(self, delivery, client: Client) -> None:
+        before = self.gateway.metrics()["messages_acknowledged_total"]
+        delivery.answer(200)
+        self.gateway.wait_until_acknowledged(before + 1)
+        self.assertEqual(client.inbox(), [])
 
     def test_the_contents_of_an_expired_message_are_neither_posted_nor_listed(self) -> None:
         client = self.client()
@@ -389,10 +396,10 @@ class Webhooks(HttpTest):
         (listed,) = client.inbox()
         self.gateway.command("gateway", "set", client.account.name, "--webhook", self.endpoint.url())
         posted = self.endpoint.next_delivery()
-        posted.answer(200)
         for each in (listed, posted.message):
             self.assertEqual((each.get("unreadable"), each.get("text")), ("gone", None))
-        wait_for("the acknowledgement", lambda: not client.inbox())
+        client.acknowledge(listed)
+        self.assert_answer_settles(posted, client)
 
     def test_https_needs_a_trusted_certificate(self) -> None:
         tls = make_certificate(self.node.directory)
@@ -403,9 +410,8 @@ class Webhooks(HttpTest):
         self.assertTrue(endpoint.deliveries.empty())
         self.gateway.restart(SSL_CERT_FILE=tls["certificate"])
         delivery = endpoint.next_delivery()
-        delivery.answer(200)
         self.assertEqual(delivery.message["text"], "over TLS")
-        wait_for("the acknowledgement", lambda: not client.inbox())
+        self.assert_answer_settles(delivery, client)
 
     def test_410_disables_the_webhook_until_it_is_set_again(self) -> None:
         client = self.client("--webhook", self.endpoint.url("/secret-path"))

@@ -31,11 +31,13 @@ class IdleInbox(MqttTest):
             worker.send(mqtt.packet(UNSUBSCRIBE, b"\0\x09" + mqtt.data(topic_filter), 2))
             worker.expect(UNSUBACK)
         self.wait_until_tracked(0)
+        before = self.gateway.metrics()["messages_acknowledged_total"]
         shared.answer(mqtt.PUBACK, first)
         shared.ping()
         persistent.answer(PUBREC, second)
         persistent.expect(PUBREL)
         persistent.answer(PUBCOMP, second)
+        self.gateway.wait_until_acknowledged(before + 2)
         self.assertEqual([Client(self.gateway, each).inbox() for each in accounts], [[], []])
 
 

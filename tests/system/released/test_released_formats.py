@@ -8,7 +8,7 @@ from tests.system.support.talking import lines
 
 GUIDE = 'See "Frozen formats" in docs/extending.md.'
 # The numbers that have changed since a release. The fixture of the next release freezes them.
-CHANGED_SINCE: dict[str, dict[str, list[int]]] = {"0.4.0": {"identity home": [2]}}
+CHANGED_SINCE: dict[str, dict[str, list[int]]] = {"0.4.0": {"identity home": [2], "gateway store": [3]}}
 
 
 def read_contents(release: Release) -> tuple[set[str], dict[str, int]]:

@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_SUITE(newer_formats)
 BOOST_AUTO_TEST_CASE(a_newer_store_is_refused) {
   const testing::scratch_directory directory;
   open_store(directory.path())->write_and_wait([](storage::write_txn& txn) {
-    txn.put(table::format, as_bytes("version"), as_bytes("3"));
+    txn.put(table::format, as_bytes("version"), as_bytes("4"));
   });
   check_refused_as_newer(threaded_store{}.open(directory.path()));
 }

@@ -6,6 +6,7 @@
 #include "tests/support/bot_turns.hpp"
 #include "tests/support/records_on_disk.hpp"
 #include "tests/support/test_sealer.hpp"
+#include "storage/views/gateway_state.hpp"
 #include "tests/support/view_world.hpp"
 #include "tests/support/watchers.hpp"
 
@@ -185,6 +186,14 @@ struct sample {
       world.apply(push_changed_entry({alice.id(), alice.device(), true, bytes(8, 1)}));
     world.apply(level_raised_entry(5));
     auto late = world.join();
+    gateway_update saved{.what = gateway_update::kind::claim, .gateway = alice.device(), .holder = "a"};
+    world.apply(gateway_updated_entry(saved));
+    saved.what = gateway_update::kind::save;
+    saved.sequence = saved.epoch = read_gateway_lease(world.txn(), alice.device()).epoch;
+    saved.puts = {{alice.id(), random_id<gateway_row_name>(world.random), 0, {}, bytes(8, 1)}};
+    for (int i = 0; i < 2; ++i, world.apply(gateway_updated_entry(saved)))  // the second redacts the first
+      ++saved.sequence;
+    world.apply(sessions_opened_entry(std::array{session_opening{{late.id(), late.device(), "grouped"}, wall_ms{value(world.now) + 60'000}, {}, {}}}));
     world.apply(batch_entry(world.batch(late, bot.id()).serialised));
     auto letter = set_aside(turn_of(late.id(), 1, message_at(read_inbox_head(world.txn(), bot.id()))));
     letter.letter = {letter_kind::turn, late.id()};

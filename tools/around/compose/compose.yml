@@ -1,7 +1,9 @@
-# Three nodes, a gateway and Prometheus on one machine. docs/operate/containers.md explains how to build the images and create the secrets.
+# Three nodes with their gateway, and Prometheus on one machine. docs/operate/containers.md explains how to build the images and create the secrets.
 x-node: &node
   image: ${IMAGE:-localhost/signet}
   entrypoint: ["/bin/sh", "/usr/local/bin/start-node"]
+  environment:
+    SIGNET_GATEWAY_HTTP: 0.0.0.0:8080 # It is not published, and serves Prometheus.
   restart: unless-stopped
   stop_grace_period: 30s
   networks: [signet]
@@ -15,7 +17,10 @@ services:
   node-1:
     <<: *node
     command: [node-1]
-    ports: ["${ADDRESS:-127.0.0.1}:18883:8883"]
+    ports:
+      - "${ADDRESS:-127.0.0.1}:18883:8883"
+      - "${ADDRESS:-127.0.0.1}:18884:8884"
+      - "${ADDRESS:-127.0.0.1}:18443:8443"
     volumes:
       - node-1:/var/lib/signet
       - config:/var/lib/signet-config
@@ -25,7 +30,10 @@ services:
   node-2:
     <<: *node
     command: [node-2]
-    ports: ["${ADDRESS:-127.0.0.1}:28883:8883"]
+    ports:
+      - "${ADDRESS:-127.0.0.1}:28883:8883"
+      - "${ADDRESS:-127.0.0.1}:28884:8884"
+      - "${ADDRESS:-127.0.0.1}:28443:8443"
     volumes:
       - node-2:/var/lib/signet
       - config:/var/lib/signet-config
@@ -35,39 +43,15 @@ services:
   node-3:
     <<: *node
     command: [node-3]
-    ports: ["${ADDRESS:-127.0.0.1}:38883:8883"]
+    ports:
+      - "${ADDRESS:-127.0.0.1}:38883:8883"
+      - "${ADDRESS:-127.0.0.1}:38884:8884"
+      - "${ADDRESS:-127.0.0.1}:38443:8443"
     volumes:
       - node-3:/var/lib/signet
       - config:/var/lib/signet-config
       - backups:/var/backups/signet
       - ./start-node:/usr/local/bin/start-node:ro
-
-  gateway:
-    image: ${IMAGE:-localhost/signet}
-    command:
-      - gateway
-      - run
-      - --http=0.0.0.0:8080 # It is not published, and serves the health check and Prometheus.
-      - --mqtts=0.0.0.0:8884
-      - --https=0.0.0.0:8443
-      - --certificate=/run/secrets/tls.crt
-      - --key=/run/secrets/tls.key
-      - --backup=/var/backups/signet
-      - --backup-passphrase-file=/run/secrets/gateway.key
-    environment:
-      SIGNET_NODE: mqtts://node-1:8883,mqtts://node-2:8883,mqtts://node-3:8883
-      SSL_CERT_FILE: /run/secrets/tls.crt
-    restart: unless-stopped
-    networks: [signet]
-    ports: ["${ADDRESS:-127.0.0.1}:8884:8884", "${ADDRESS:-127.0.0.1}:8443:8443"]
-    secrets: [tls.crt, tls.key, gateway.key]
-    volumes:
-      - gateway:/var/lib/signet
-      - gateway-backups:/var/backups/signet
-    healthcheck:
-      test: ["CMD-SHELL", "curl -fs http://127.0.0.1:8080/readyz"]
-      interval: 10s
-      start_period: 60s
 
   prometheus:
     image: ${IMAGE:-localhost/signet}-prometheus
@@ -92,12 +76,9 @@ volumes:
   node-3: {}
   config: {}
   backups: {}
-  gateway: {}
-  gateway-backups: {}
   prometheus: {}
 
 secrets:
   tls.crt: {file: ./secrets/tls.crt}
   tls.key: {file: ./secrets/tls.key}
   recovery.key: {file: ./secrets/recovery.key}
-  gateway.key: {file: ./secrets/gateway.key}

@@ -8,4 +8,4 @@ scrape_configs:
       - targets: ["node-1:9100", "node-2:9100", "node-3:9100"]
   - job_name: gateway
     static_configs:
-      - targets: ["gateway:8080"]
+      - targets: ["node-1:8080", "node-2:8080", "node-3:8080"]

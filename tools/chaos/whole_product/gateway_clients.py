@@ -34,6 +34,7 @@ class Account:
     password: str
     mqtt_port: int
     http_port: int
+    host: str = "127.0.0.1"
 
 
 class Client:
@@ -95,7 +96,7 @@ class HttpClient(Client):
         headers = {"Authorization": f"Basic {login}"}
         if key:
             headers |= {"Idempotency-Key": key, "Content-Type": "text/plain"}
-        url = f"http://127.0.0.1:{self.account.http_port}{path}"
+        url = f"http://{self.account.host}:{self.account.http_port}{path}"
         request = urllib.request.Request(url, body.encode() if body else None, headers, method=method)
         try:
             with open_directly(request, timeout=40) as response:

@@ -37,7 +37,7 @@ class Setup:
         settings = {"storage": storage, **settings}
         if not self.records_histories:
             storage["scrub_interval_s"] = SCRUB_INTERVAL_S
-            return Cluster(self.nodes, settings, self.disk_mib, echo=False)
+            return Cluster(self.nodes, settings, self.disk_mib, echo=False, runs_gateway="front_door" in self.workloads)
         if self.may_run("damage_store"):
             storage["scrub_interval_s"] = 1
         return Cluster(

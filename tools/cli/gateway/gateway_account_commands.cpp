@@ -4,6 +4,7 @@
 #include "gateway/store/store_check.hpp"
 #include "gateway/store/stored_accounts.hpp"
 #include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 #include "tools/cli/gateway/gateway_import.hpp"
 #include "tools/cli/gateway/gateway_registration.hpp"
 #include "tools/cli/invitation_link.hpp"
@@ -17,7 +18,6 @@ namespace {
 
 using gateway::account_config_ptr;
 using gateway::account_settings;
-using gateway::gateway_home;
 
 struct account_command_flags {
   std::string name, invitation, csv, passwords;
@@ -48,27 +48,25 @@ status print_account_change(const nlohmann::json& outcome, const std::string& he
   return fail(ec::io, "the account " + name + " is saved, but its new secrets could not be printed" + remedy);
 }
 
-result<account_config_ptr> save_checked_account(const gateway_home& files, const std::string& name,
-                                                account_settings settings) {
+status save_checked_account(const account_editor& editor, const std::string& name, account_settings settings) {
   return gateway::check_account(name, std::move(settings)).and_then([&](const account_config_ptr& account) {
-    return files.save(*account).transform([&] { return account; });
+    return editor.save({&account, 1});
   });
 }
 
 status add_account(const account_command_flags& flags, const common_flags& common) {
   if (!flags.csv.empty())
     return import_accounts({flags.csv, flags.passwords, flags.invitation, flags.account, flags.trust}, common);
-  const auto files = find_gateway_home(common);
   std::string password;
-  const auto owner = known_names::read(files.owner());
+  const auto owner = account_editor::open_to_read(common).and_then(&account_editor::names);
   auto settings = owner.and_then(
       [&](const known_names& names) { return draft_account(flags.name, flags.account, names, password); });
-  if (!settings)
-    return std::unexpected(settings.error());
-  auto access = find_node_access(flags.trust, common);
-  const auto held = access.and_then([&](const gateway::node_access&) { return files.lock_accounts(); });
-  if (!held)
-    return std::unexpected(held.error());
+  auto access = settings.and_then([&](const auto&) { return find_node_access(flags.trust, common); });
+  const auto editor = access.and_then([&](const gateway::node_access&) { return account_editor::open(common); });
+  if (!editor)
+    return std::unexpected(editor.error());
+
+  const auto& files = editor->files;
   const auto who =
       check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
         return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
@@ -80,10 +78,13 @@ status add_account(const account_command_flags& flags, const common_flags& commo
   if (!settings->webhook_secret.empty())
     outcome["webhook_secret"] = settings->webhook_secret;
   // The account file comes last, so that the command can be repeated after any earlier failure.
-  return publish_account(access_for_new(*access, who->who(), flags.invitation), *who, settings->privacy, common)
-      .and_then([&] { return files.owner().set_alias(flags.name, who->who()); })
-      .and_then([&] { return save_checked_account(files, flags.name, *settings); })
-      .and_then([&](const account_config_ptr&) {
+  return access_for_new(*access, who->who(), flags.invitation, common)
+      .and_then([&](const gateway::node_access& admitted) {
+        return publish_account(admitted, *who, settings->privacy, common);
+      })
+      .and_then([&] { return owner->where.set_alias(flags.name, who->who()); })
+      .and_then([&] { return save_checked_account(*editor, flags.name, *settings); })
+      .and_then([&] {
         if (settings->allow.empty())
           print_warning(flags.name + " can only receive; to let it send, run: signet gateway set " + flags.name +
                         " --allow WHO");
@@ -92,23 +93,24 @@ status add_account(const account_command_flags& flags, const common_flags& commo
       });
 }
 
-status apply_account_privacy(const account_command_flags& flags, const common_flags& common) {
+status apply_account_privacy(const account_editor& editor, const account_command_flags& flags,
+                             const common_flags& common) {
   return find_node_access(flags.trust, common).and_then([&](gateway::node_access access) {
     return access.home.identities(flags.name).load(flags.name).and_then([&](const own_identity& who) {
       access.options.advice.uninvited = gateway::readmission_advice(who.who());
+      access.options.secure_keys = editor.secure_keys();
       return publish_account(access, who, flags.account.privacy, common);
     });
   });
 }
 
 status set_account(const account_command_flags& flags, const common_flags& common) {
-  const auto files = find_gateway_home(common);
-  const auto held = lock_existing_account(files, flags.name);
-  const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
+  const auto editor = account_editor::open(common, flags.name);
+  const auto before = editor.and_then([&](const account_editor& of) { return of.files.load(flags.name); });
   if (!before)
     return std::unexpected(before.error());
   const auto after =
-      known_names::read(files.owner())
+      editor->names()
           .and_then(
               [&](const known_names& owner) { return apply_account_flags(flags.account, owner, (*before)->settings); })
           .and_then([&](const account_settings& changed) { return gateway::check_account(flags.name, changed); });
@@ -118,28 +120,30 @@ status set_account(const account_command_flags& flags, const common_flags& commo
   nlohmann::json outcome{{"name", flags.name}, {"permalink", settings.permalink}};
   if (!settings.webhook_secret.empty() && settings.webhook_secret != (*before)->settings.webhook_secret)
     outcome["webhook_secret"] = settings.webhook_secret;
-  return (flags.account.privacy.empty() ? status{} : apply_account_privacy(flags, common))
-      .and_then([&] { return files.save(**after); })
+  return (flags.account.privacy.empty() ? status{} : apply_account_privacy(*editor, flags, common))
+      .and_then([&] {
+        return editor->save({&*after, 1});
+      })
       .and_then([&] { return print_account_change(outcome, "saved account " + flags.name, common); });
 }
 
 status replace_account_password(const account_command_flags& flags, const common_flags& common) {
-  const auto files = find_gateway_home(common);
-  const auto held = lock_existing_account(files, flags.name);
-  const auto before = held.and_then([&](const home::lock&) { return files.load(flags.name); });
+  const auto editor = account_editor::open(common, flags.name);
+  const auto before = editor.and_then([&](const account_editor& of) { return of.files.load(flags.name); });
   if (!before)
     return std::unexpected(before.error());
   auto settings = (*before)->settings;
   const nlohmann::json outcome{{"name", flags.name}, {"password", gateway::set_new_password(settings)}};
-  return save_checked_account(files, flags.name, settings).and_then([&](const account_config_ptr&) {
+  return save_checked_account(*editor, flags.name, settings).and_then([&] {
     return print_account_change(outcome, "replaced the password of " + flags.name, common);
   });
 }
 
 /// Stored data: rows of 0.3.0 have no name, so their id stands for it.
-std::set<gateway::account_id> find_stored_ids(const gateway_home& files, const std::string& name) {
+std::set<gateway::account_id> find_stored_ids(const account_editor& editor, const std::string& name) {
   std::set<gateway::account_id> out;
-  const auto store = gateway::open_store_to_read(files.store());
+  const auto& files = editor.files;
+  const auto store = editor.cluster && files.load(name) ? fail(ec::not_found) : editor.read_store();
   if (!store)
     return out;
   const auto txn = (*store)->read();
@@ -151,10 +155,11 @@ std::set<gateway::account_id> find_stored_ids(const gateway_home& files, const s
 }
 
 status remove_account(const account_command_flags& flags, const common_flags& common) {
-  const auto files = find_gateway_home(common);
-  const auto ids = find_stored_ids(files, flags.name);
-  const auto held = ids.empty() ? lock_existing_account(files, flags.name) : files.lock_accounts();
-  return held.and_then([&](const home::lock&) { return files.remove(flags.name, ids); }).and_then([&] {
+  const auto ids = account_editor::open_to_read(common).transform(
+      [&](const account_editor& of) { return find_stored_ids(of, flags.name); });
+  const auto editor =
+      ids.and_then([&](const auto& found) { return account_editor::open(common, found.empty() ? flags.name : ""); });
+  return editor.and_then([&](const account_editor& of) { return of.remove(flags.name, *ids); }).and_then([&] {
     return print_account_change({{"name", flags.name}, {"removed", true}},
                                 "removed account " + flags.name +
                                     "; its identity and inbox remain, and signet gateway add " + flags.name +
@@ -197,8 +202,6 @@ void print_account(const gateway::account_config& account, const common_flags& c
     std::cout << "  receive " << each.peer << "=" << harmless(each.filter) << "\n";
   for (const auto& each : settings.ignore)
     std::cout << "  ignore " << harmless(each) << "\n";
-  if (settings.at_most_once)
-    std::cout << "  at-most-once\n";
   if (settings.max_delivery_bytes != 0)
     std::cout << "  max-delivery " << settings.max_delivery_bytes << "\n";
   if (!settings.webhook_url.empty())
@@ -211,12 +214,13 @@ void print_account(const gateway::account_config& account, const common_flags& c
 
 int list_accounts(const common_flags& common) {
   const auto files = find_gateway_home(common);
-  const auto names = files.account_names();
+  const auto names = account_editor::open_to_read(common).and_then([&](const auto&) { return files.account_names(); });
   if (!names)
     return report(names.error(), common);
   if (names->empty() && !common.json)
     std::cout << "no accounts in " << files.directory().string()
-              << "; create one with: signet gateway add NAME --allow WHO\n";
+              << "; create one with: signet gateway add NAME --allow WHO\n"
+              << (files.replication() ? "" : "  for the gateway in the nodes, add --data DIR to each command\n");
   int code = exit_good;
   for (const auto& name : *names)
     if (const auto account = files.load(name))
@@ -273,7 +277,7 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call) {
 
   auto* changed = add_command("set",
                               "Change the settings of an account without a restart; options add to its lists, "
-                              "and only --privacy contacts a node",
+                              "and a local gateway needs a node only for --privacy",
                               "signet gateway set sensor1 --clear send --send 'tele/#=bob'", set_account);
   add_account_options(*changed, flags->account);
   add_clear_option(*changed, flags->account);

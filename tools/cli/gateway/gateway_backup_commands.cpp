@@ -2,8 +2,9 @@
 
 #include "gateway/accounts/backup_series.hpp"
 #include "gateway/accounts/key_backup.hpp"
+#include "gateway/store/state_backup.hpp"
 #include "messages/envelope/secret_file.hpp"
-#include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 #include "tools/cli/unlocking.hpp"
 
 #include <iostream>
@@ -27,14 +28,23 @@ result<std::string> store_accounts(const gateway::gateway_home& files, const std
   });
 }
 
+/// Empty if no gateway has run here.
+bytes read_state(const account_editor& editor) {
+  const auto store = editor.read_store();
+  if (!store && store.error().code != ec::not_found)
+    print_warning("the backup has no sessions, retained messages or idempotency keys: " + render(store.error()));
+  return store ? gateway::gather_state((*store)->read()) : bytes{};
+}
+
 int back_up_accounts(const key_backup_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   const auto key = read_operator_key(flags.passphrase_file, "passphrase of " + flags.file, true);
   // The gateway's key identifies its series of backups, so it must exist before the first one is gathered.
-  const auto ready = key.and_then([&](const auto&) {
+  const auto editor = key.and_then([&](const auto&) { return account_editor::open_to_read(common); });
+  const auto ready = editor.and_then([&](const auto&) {
     return storage::is_backup_target(flags.file) ? files.load_key().transform([](const auto&) {}) : status{};
   });
-  const auto accounts = ready.and_then([&] { return gateway::gather_accounts(files); });
+  const auto accounts = ready.and_then([&] { return gateway::gather_accounts(files, read_state(*editor)); });
   if (accounts && accounts->count == 0)
     return report({ec::not_found, "there are no accounts in " + files.directory().string() + "; check --home"}, common);
   const auto file = accounts.and_then([&](const auto& all) { return gateway::encrypt_accounts(all, *key); })
@@ -52,11 +62,18 @@ int back_up_accounts(const key_backup_flags& flags, const common_flags& common) 
 int restore_accounts(const key_backup_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
   const auto key = read_operator_key(flags.passphrase_file, "passphrase of " + flags.file);
+  if (files.replication() || !common.gateway_data.empty())
+    return report(
+        {ec::configuration,
+         "the cluster stores this gateway; restore into a new --home, and then run signet gateway replicate there"},
+        common);
   const auto held = key.and_then([&](const operator_key&) { return files.lock_accounts(); });
   const auto outcome =
       held.and_then([&](const home::lock&) { return gateway::restore_key_backup(files, *key, flags.file); });
   if (!outcome)
     return report(outcome.error(), common);
+  if (const auto state = gateway::restore_state(files.store(), outcome->state, outcome->ids); !state)
+    print_warning("sessions, retained messages and idempotency keys were not restored: " + render(state.error()));
   for (const auto& file : outcome->kept)
     print_warning(
         file +
@@ -96,8 +113,7 @@ void add_gateway_backup_commands(CLI::App& parent, invocation& call) {
     example(*command, "signet gateway " + name + " gateway.backup --passphrase-file passphrase.txt");
     command->callback([flags, run, &call] { call.code = run(*flags, call.flags); });
   };
-  add_command("backup",
-              "Write the accounts, their keys and the pinned node keys to an encrypted file, without the store",
+  add_command("backup", "Write the accounts with their keys, sessions and idempotency keys to an encrypted file",
               "New file to create, an existing directory, or s3://BUCKET/PREFIX", back_up_accounts);
   add_command("restore", "Restore the accounts of a backup; existing files are not replaced",
               "Backup file, or a directory or s3://BUCKET/PREFIX for the newest backup there", restore_accounts);

@@ -10,13 +10,15 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call); // add, s
 void add_gateway_inspection_commands(CLI::App& parent, invocation& call);
 void add_gateway_backup_commands(CLI::App& parent, invocation& call); // backup, restore
 void add_gateway_hook_command(CLI::App& parent, invocation& call);
+void add_gateway_replicate_command(CLI::App& parent, invocation& call);
 void add_gateway_run_command(CLI::App& parent, invocation& call);
 
-/// The gateway's files in the home that the flags name.
+/// The gateway's files in the home or the data directory that the flags name.
 gateway::gateway_home find_gateway_home(const common_flags& common);
-/// It creates no files in a home that does not have the account.
-result<home::lock> lock_existing_account(const gateway::gateway_home& files, const std::string& name);
-/// Checks the URLs of the nodes, and adopts the keys that the owner's home has pinned for them.
+/// Fails if that node has no gateway, or if the accounts of that home have moved.
+status check_gateway_home(const common_flags& common);
+/// Checks the URLs of the nodes, and adopts the keys that the owner's home has pinned for them. A replicated home
+/// remembers its nodes.
 result<gateway::node_access> find_node_access(const tls_trust& trust, const common_flags& common);
 
 inline constexpr std::uint16_t gateway_mqtt_port = 1884, gateway_http_port = 8080;

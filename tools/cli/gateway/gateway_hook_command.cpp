@@ -4,7 +4,7 @@
 #include "messages/entries/actor_request.hpp"
 #include "messages/util/actor_keys.hpp"
 #include "net/download_rules.hpp"
-#include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 
 #include <iostream>
 #include <nlohmann/json.hpp>
@@ -18,7 +18,7 @@ struct hook_flags {
   bool removes = false;
 };
 
-result<gateway::hook_settings> draft_hook(const hook_flags& flags, const gateway::gateway_home& files,
+result<gateway::hook_settings> draft_hook(const hook_flags& flags, const account_editor& editor,
                                           const gateway::account_config& account) {
   if (!gateway::is_account_name(flags.name))
     return fail(ec::configuration, "the name of a hook has 1 to 64 characters from A-Z a-z 0-9 - _ .");
@@ -35,8 +35,9 @@ result<gateway::hook_settings> draft_hook(const hook_flags& flags, const gateway
     sample.headers.try_emplace(out.headers.emplace_back(ascii_lowercase(each)));
   }
   return check_actor_request(sample)
+      .and_then([&] { return editor.save({}); }) // a replicated home gets the names of the bots
       .and_then([&] {
-        return gateway::peer_names{files.owner().directory()}.find_recipient(account, flags.to.substr(0, slash));
+        return gateway::peer_names{editor.files.names().directory()}.find_recipient(account, flags.to.substr(0, slash));
       })
       .transform_error([](const error& why) {
         return error{ec::configuration, why.context};
@@ -48,7 +49,7 @@ result<gateway::hook_settings> draft_hook(const hook_flags& flags, const gateway
 }
 
 /// Returns the path of the URL if that is new.
-result<std::string> change_hook(const hook_flags& flags, const gateway::gateway_home& files,
+result<std::string> change_hook(const hook_flags& flags, const account_editor& editor,
                                 gateway::account_config& account) {
   auto& hooks = account.settings.hooks;
   const auto known = std::ranges::find(hooks, flags.name, &gateway::hook_settings::name);
@@ -59,7 +60,7 @@ result<std::string> change_hook(const hook_flags& flags, const gateway::gateway_
     hooks.erase(known);
     return "";
   }
-  return draft_hook(flags, files, account).transform([&](gateway::hook_settings hook) {
+  return draft_hook(flags, editor, account).transform([&](gateway::hook_settings hook) {
     if (known == hooks.end())
       return "/hooks/" + flags.account + "/" +
              gateway::set_new_hook_secret(account, hooks.emplace_back(std::move(hook)));
@@ -70,13 +71,15 @@ result<std::string> change_hook(const hook_flags& flags, const gateway::gateway_
 }
 
 status run_hook_command(const hook_flags& flags, const common_flags& common) {
-  const auto files = find_gateway_home(common);
-  const auto held = lock_existing_account(files, flags.account);
-  auto account = held.and_then([&](const home::lock&) { return files.load(flags.account); })
+  const auto editor = account_editor::open(common, flags.account);
+  auto account = editor.and_then([&](const account_editor& of) { return of.files.load(flags.account); })
                      .transform([](const gateway::account_config_ptr& loaded) { return *loaded; });
   const auto path =
-      account.and_then([&](gateway::account_config& loaded) { return change_hook(flags, files, loaded); });
-  return path.and_then([&](const std::string&) { return files.save(*account); }).transform([&] {
+      account.and_then([&](gateway::account_config& loaded) { return change_hook(flags, *editor, loaded); });
+  const auto save = [&](const std::string&) {
+    return editor->save(std::array{std::make_shared<const gateway::account_config>(*account)});
+  };
+  return path.and_then(save).transform([&] {
     if (common.json)
       print({{"name", flags.account}, {"hook", flags.name}, {"path", path->empty() ? nullptr : nlohmann::json(*path)}});
     else if (path->empty())

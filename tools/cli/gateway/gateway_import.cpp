@@ -2,6 +2,7 @@
 
 #include "tools/cli/gateway/gateway_commands.hpp"
 #include "tools/cli/gateway/gateway_device_file.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 #include "tools/cli/gateway/gateway_password_file.hpp"
 #include "tools/cli/gateway/gateway_registration.hpp"
 
@@ -45,8 +46,8 @@ status for_each_device(std::span<new_device> devices, const std::function<status
 class account_import {
 public:
   account_import(const import_request& request, const common_flags& common, gateway::node_access access,
-                 known_names owner)
-      : request_{request}, common_{common}, access_{std::move(access)}, owner_{std::move(owner)} {}
+                 const account_editor& editor, known_names owner)
+      : request_{request}, common_{common}, access_{std::move(access)}, editor_{editor}, owner_{std::move(owner)} {}
 
   status run(const std::vector<device_row>& rows) {
     constexpr std::size_t group_size = 500;
@@ -109,14 +110,16 @@ private:
   }
 
   status publish(new_device& device) {
-    const auto access = access_for_new(access_, device.identity->who(), request_.invitation);
+    const auto access = access_for_new(access_, device.identity->who(), request_.invitation, common_);
+    if (!access)
+      return std::unexpected(access.error());
     for (const auto until = in(std::chrono::minutes{5});; pause_for(std::chrono::seconds{1})) {
-      auto done = publish_account(access, *device.identity, device.settings.privacy, common_);
+      auto done = publish_account(*access, *device.identity, device.settings.privacy, common_);
       device.is_published = done.has_value();
       if (done || done.error().cause != error_cause::login_limited || in({}) > until)
         return done;
       if (!has_warned_of_limit_.exchange(true))
-        print_warning("continuing slowly, because " + access.options.advice.limited);
+        print_warning("continuing slowly, because " + access->options.advice.limited);
     }
   }
 
@@ -124,19 +127,20 @@ private:
   status add_group(std::span<new_device> group) {
     const auto published = for_each_device(group, [&](new_device& each) { return publish(each); });
     std::map<std::string, permalink> aliases;
-    for (const auto& each : group)
-      if (each.is_published)
-        aliases[each.row.name] = each.identity->who();
-    const auto save = [&](const new_device& each) {
-      if (!each.is_published)
-        return status{};
-      return gateway::check_account(each.row.name, each.settings)
-          .and_then([&](const gateway::account_config_ptr& account) { return access_.home.save(*account); })
-          .transform([&] { ++added_; });
-    };
-    const auto saved = owner_.where.set_aliases(aliases).and_then([&] { return write_passwords(group); }).and_then([&] {
-      return for_each_device(group, save);
-    });
+    std::vector<gateway::account_config_ptr> accounts;
+    for (const auto& each : group) {
+      const auto account = each.is_published ? gateway::check_account(each.row.name, each.settings) : nullptr;
+      if (!account)
+        return std::unexpected(at_place(each.row.place, account.error()));
+      if (!*account)
+        continue;
+      aliases[each.row.name] = each.identity->who();
+      accounts.push_back(*account);
+    }
+    const auto saved = owner_.where.set_aliases(aliases)
+                           .and_then([&] { return write_passwords(group); })
+                           .and_then([&] { return editor_.save(accounts); })
+                           .transform([&] { added_ += accounts.size(); });
     return saved ? published : saved;
   }
 
@@ -181,10 +185,11 @@ private:
   const import_request& request_;
   const common_flags& common_;
   const gateway::node_access access_;
+  const account_editor& editor_;
   known_names owner_;
   std::vector<new_device> devices_;
   password_file passwords_ = password_file::standard_output();
-  std::atomic<std::size_t> added_{0};
+  std::size_t added_ = 0;
   std::atomic<bool> has_warned_of_limit_{false};
 };
 
@@ -193,11 +198,10 @@ private:
 status import_accounts(const import_request& request, const common_flags& common) {
   const auto rows = read_device_file(request.csv, request.defaults);
   const auto access = rows.and_then([&](const auto&) { return find_node_access(request.trust, common); });
-  const auto held = access.and_then([](const gateway::node_access& found) { return found.home.lock_accounts(); });
-  return held.and_then([&](const home::lock&) { return known_names::read(access->home.owner()); })
-      .and_then([&](known_names owner) {
-        return account_import{request, common, *access, std::move(owner)}.run(*rows);
-      });
+  const auto editor = access.and_then([&](const auto&) { return account_editor::open(common); });
+  return editor.and_then(&account_editor::names).and_then([&](known_names owner) {
+    return account_import{request, common, *access, *editor, std::move(owner)}.run(*rows);
+  });
 }
 
 } // namespace signet::cli

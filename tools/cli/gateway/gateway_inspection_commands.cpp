@@ -5,7 +5,7 @@
 #include "gateway/store/stored_accounts.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "messages/util/base64.hpp"
-#include "tools/cli/gateway/gateway_commands.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 
 #include <iostream>
 
@@ -18,9 +18,11 @@ struct inspection_flags {
 };
 
 status print_gateway_key(const inspection_flags&, const common_flags& common) {
-  return find_gateway_home(common).load_key().transform([&](const signing_key& key) {
-    common.json ? print({{"key", key.public_half().hex()}}) : void(std::cout << key.public_half().hex() << "\n");
-  });
+  return check_gateway_home(common)
+      .and_then([&] { return find_gateway_home(common).load_key(); })
+      .transform([&](const signing_key& key) {
+        common.json ? print({{"key", key.public_half().hex()}}) : void(std::cout << key.public_half().hex() << "\n");
+      });
 }
 
 /// Completes the names in the report, and returns those of the accounts that have rows and no usable file.
@@ -59,6 +61,8 @@ void print_store_report(const gateway::gateway_home& files, gateway::store_repor
 
 status check_gateway_store(const inspection_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
+  if (files.replication() || !common.gateway_data.empty())
+    return fail(ec::configuration, "the cluster stores this gateway; check it on a node with: signet verify");
   auto found = check_same_user(files.directory()).and_then([&] { return gateway::check_store(files.store()); });
   const bool repairs = flags.repairs && found && !found->damaged.empty();
   if (repairs)
@@ -91,9 +95,10 @@ void print_refused(const std::string& account, const gateway::refused_publish& w
 
 status list_refused(const inspection_flags& flags, const common_flags& common) {
   const auto files = find_gateway_home(common);
-  if (const auto account = files.load(flags.name); !flags.name.empty() && !account)
+  const auto editor = account_editor::open_to_read(common);
+  if (const auto account = files.load(flags.name); editor && !flags.name.empty() && !account)
     return std::unexpected(account.error());
-  return gateway::open_store_to_read(files.store()).transform([&](const auto& store) {
+  return editor.and_then(&account_editor::read_store).transform([&](const auto& store) {
     const auto accounts = gateway::read_stored_accounts(store->read());
     std::size_t count = 0;
     for (const auto& account : accounts) {
@@ -107,7 +112,7 @@ status list_refused(const inspection_flags& flags, const common_flags& common) {
       count += found.size();
     }
     if (count == 0 && !common.json)
-      std::cout << "no publishes are set aside\n";
+      std::cout << "no publishes are set aside in " << files.directory().string() << "\n";
   });
 }
 

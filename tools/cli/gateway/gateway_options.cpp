@@ -135,16 +135,6 @@ CLI::Option* add_repeatable_option(CLI::App& command, const std::string& name, s
 
 } // namespace
 
-result<known_names> known_names::read(const client_core::home& from) {
-  return from.read_aliases().transform([&](std::map<std::string, permalink> aliases) {
-    known_names out{from, from.names(), std::move(aliases)};
-    for (const auto& each : out.identities)
-      if (const auto own = from.load(each))
-        out.permalinks[each] = own->who();
-    return out;
-  });
-}
-
 result<permalink> known_names::resolve(const std::string& name) const {
   const auto found = permalinks.find(name);
   return found == permalinks.end() ? where.resolve(name) : found->second;
@@ -169,8 +159,7 @@ void add_account_options(CLI::App& command, account_flags& into) {
                   "Encryption of the account's messages: preferred (as for a new account), required or off")
       ->check(CLI::IsMember({"required", "preferred", "off"}))
       ->option_text("HOW");
-  command.add_flag("--at-most-once", into.at_most_once,
-                   "Acknowledge a message once it is written to a QoS 0 subscriber");
+  command.add_flag("--at-most-once", into.at_most_once, "It has no effect, because QoS 0 is always at most once");
   command.add_flag("--callbacks", into.callbacks,
                    "Serve the callback URLs of the allowed bots under /callbacks/NAME/BOT");
   command
@@ -189,7 +178,7 @@ void add_account_options(CLI::App& command, account_flags& into) {
 
 void add_clear_option(CLI::App& command, account_flags& into) {
   add_repeatable_option(command, "--clear", into.clear, "SETTING",
-                        "First reset allow, send, receive, ignore, webhook, callbacks, at-most-once or max-delivery")
+                        "First reset allow, send, receive, ignore, webhook, callbacks or max-delivery")
       ->check(CLI::IsMember(clearable_settings()));
 }
 

@@ -17,7 +17,6 @@ struct account_flags {
 
 /// The identities and aliases of the owner's home, read once.
 struct known_names {
-  static result<known_names> read(const client_core::home& from);
   result<permalink> resolve(const std::string& name) const;
 
   client_core::home where;

@@ -3,6 +3,8 @@
 #include "clients/cpp/encryption_keys.hpp"
 #include "clients/cpp/publishing.hpp"
 #include "gateway/accounts/credentials.hpp"
+#include "messages/admin/roster.hpp"
+#include "tools/cli/ask_node.hpp"
 #include "tools/cli/node_list.hpp"
 
 namespace signet::cli {
@@ -48,7 +50,10 @@ result<account_settings> draft_account(const std::string& name, const account_fl
 status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
                        const common_flags& common) {
   const home where{access.home.identities(who.name)};
-  const auto node = connect_to_any(where, who, access.options, common);
+  auto at_nodes = common;
+  at_nodes.node = access.urls.front();
+  at_nodes.fallback_nodes = {access.urls.begin() + 1, access.urls.end()};
+  const auto node = connect_to_any(where, who, access.options, at_nodes);
   if (!node)
     return std::unexpected(node.error());
   const auto done = publish_missing(**node, who)
@@ -64,7 +69,12 @@ status publish_account(const gateway::node_access& access, const own_identity& w
   return done;
 }
 
-gateway::node_access access_for_new(gateway::node_access access, const permalink& who, const std::string& invitation) {
+result<gateway::node_access> access_for_new(gateway::node_access access, const permalink& who,
+                                            const std::string& invitation, const common_flags& common) {
+  if (!common.gateway_data.empty())
+    return ask_node(common.gateway_data, admin::roster::add, {.who = who.hex()}).transform([&](const auto&) {
+      return access;
+    });
   access.options.invitation = invitation;
   access.options.advice.uninvited =
       "ask its operator for an invitation, and give it to signet gateway add with --invitation WORD; "

@@ -12,8 +12,9 @@ result<std::optional<own_identity>> check_free_account_name(const gateway::gatew
 /// The checked settings of a new account, which has no identity yet.
 result<gateway::account_settings> draft_account(const std::string& name, const account_flags& flags,
                                                 const known_names& owner, std::string& password);
-/// The access with which a new identity is published.
-gateway::node_access access_for_new(gateway::node_access access, const permalink& who, const std::string& invitation);
+/// The access with which a new identity is published. With --data, the node admits it first.
+result<gateway::node_access> access_for_new(gateway::node_access access, const permalink& who,
+                                            const std::string& invitation, const common_flags& common);
 /// Publishes the identity, and announces or withdraws its encryption key. It is safe to repeat.
 status publish_account(const gateway::node_access& access, const own_identity& who, const std::string& privacy,
                        const common_flags& common);

@@ -2,6 +2,8 @@
 
 #include "actors/supervision/service_manager.hpp"
 #include "actors/supervision/signals.hpp"
+#include "gateway/replicated_gateway.hpp"
+#include "messages/util/child_process.hpp"
 #include "storage/setup/logging.hpp"
 #include "tools/cli/gateway/gateway_commands.hpp"
 #include "tools/cli/unlocking.hpp"
@@ -10,7 +12,9 @@
 #include <cstring>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <spdlog/spdlog.h>
+#include <sys/prctl.h>
 
 namespace signet::cli {
 namespace {
@@ -21,6 +25,8 @@ struct gateway_run_flags {
   tls_trust trust;
   std::string backup, backup_passphrase_file;
   unsigned backup_interval_s = 86'400;
+  std::string link, link_listener;
+  bool is_supervised = false;
 };
 
 /// Turns PORT into ADDRESS:PORT on loopback.
@@ -88,21 +94,63 @@ void print_gateway_ready(const std::vector<std::string>& urls, const common_flag
   std::clearerr(stdout);
 }
 
-int run_gateway(const gateway_run_flags& flags, const common_flags& common) {
-  block_stop_signals();
-  start_logging(flags.log_level, flags.log_format);
+/// The process keeps its id, its standard streams and its blocked signals.
+[[noreturn]] void execute_again() {
+  const auto line = read_file("/proc/self/cmdline", 1 << 20).value_or(bytes{0});
+  auto words =
+      as_text(line).substr(0, line.size() - 1) | std::views::split('\0') | std::ranges::to<std::vector<std::string>>();
+  ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+  ::execv("/proc/self/exe", exec_pointers(words).data());
+  ::_exit(exit_io);
+}
+
+void exit_when_input_ends() {
+  std::thread{[] {
+    for (char ignored = 0; ::read(STDIN_FILENO, &ignored, 1) != 0 && errno == EINTR;)
+      ;
+    ::_exit(exit_good);
+  }}.detach();
+}
+
+template <class Gateway>
+int serve_until_stopped(result<std::unique_ptr<Gateway>> running, std::atomic<bool>& is_stopping,
+                        const common_flags& common) {
   const auto manager = service_manager::from_environment();
-  auto running = gateway_settings_from(flags, common).and_then(gateway::running_gateway::start);
   if (!running)
     return report(running.error(), common);
   print_gateway_ready((*running)->listening(), common);
   manager.ready();
+
   const int got = wait_for_stop_signal([&] { (*running)->reload(); });
+  is_stopping = true;
   spdlog::info("stopping signal=SIG{}", ::sigabbrev_np(got));
   manager.stopping();
   running->reset();
   spdlog::info("stopped");
   return exit_good;
+}
+
+int run_gateway(const gateway_run_flags& flags, const common_flags& common) {
+  block_stop_signals();
+  start_logging(flags.log_level, flags.log_format);
+  ::prctl(PR_SET_NAME, "signet"); // it may have been started as /proc/self/exe
+  if (flags.is_supervised)
+    exit_when_input_ends();
+  auto settings = gateway_settings_from(flags, common);
+  if (!settings)
+    return report(settings.error(), common);
+  if (settings->access.home.replication() && flags.link.empty() && !flags.is_supervised)
+    spdlog::warn("link_missing next=\"other machines cannot forward their clients to this one; add --link HOST:PORT\"");
+  std::atomic<bool> is_stopping{false};
+  const auto start_anew = [&] { is_stopping ? ::_exit(exit_good) : execute_again(); };
+  if (settings->access.home.replication())
+    return serve_until_stopped(
+        gateway::replicated_gateway::start(std::move(*settings), {flags.link, flags.link_listener, start_anew}),
+        is_stopping, common);
+  if (!flags.link.empty())
+    return report({ec::configuration, "--link needs a replicated home; first run: signet gateway replicate KEYFILE"},
+                  common);
+  return serve_until_stopped(gateway::running_gateway::start(std::move(*settings)), is_stopping, common);
 }
 
 } // namespace
@@ -129,6 +177,14 @@ void add_gateway_run_command(CLI::App& parent, invocation& call) {
   command->add_option("--origin", flags->origins, "Origin of web pages that may open a WebSocket; may be repeated")
       ->check(not_empty())
       ->option_text("ORIGIN");
+  auto* link = command
+                   ->add_option("--link", flags->link,
+                                "Address at which the other machines of a replicated gateway reach this one")
+                   ->option_text("HOST:PORT");
+  command->add_option("--link-listen", flags->link_listener, "Local address for that link, if it differs")
+      ->needs(link)
+      ->option_text("ADDRESS:PORT");
+  command->add_flag("--supervised", flags->is_supervised, "Exit when standard input ends")->group("");
   auto* backup = command
                      ->add_option("--backup", flags->backup,
                                   "Back the accounts up to this directory or s3://BUCKET/PREFIX whenever they change")

@@ -3,6 +3,7 @@
 #include "clients/cpp/identity_operations.hpp"
 #include "messages/envelope/token.hpp"
 #include "tools/cli/commands.hpp"
+#include "tools/cli/gateway/gateway_editor.hpp"
 #include "tools/cli/invitation_link.hpp"
 #include "clients/cpp/publishing.hpp"
 #include "clients/cpp/encryption_keys.hpp"
@@ -50,6 +51,7 @@ void show(const own_identity& who, const common_flags& flags) {
 client_options options_from(const identity_flags& flags, const common_flags& common) {
   auto out = options_for(flags.trust, common);
   out.invitation = flags.invitation;
+  out.secure_keys = secure_keys_of(home::find(common.home), common);
   return out;
 }
 

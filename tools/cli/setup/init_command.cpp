@@ -75,6 +75,8 @@ std::string new_config(const init_flags& flags, const std::optional<storage::s3:
   const std::string any = node_at(flags.hosts.front(), 1).link.starts_with('[') ? "[::]" : "0.0.0.0";
   out += "\n[listen]\n" + setting_line("mqtts", any + ":8883") + setting_line("wss", any + ":8084") +
          setting_line("certificate", flags.secret("tls.crt")) + setting_line("key", flags.secret("tls.key"));
+  out += "\n# For unmodified MQTT and HTTP clients. The nodes hold the keys of their accounts.\n[gateway]\n" +
+         setting_line("mqtts", any + ":8884") + setting_line("https", any + ":8443");
   out += "\n[admin]\n" + setting_line("listen", flags.metrics) + backup_sections(flags, bucket);
   for (std::size_t i = 0; i < flags.hosts.size(); ++i) {
     const auto node = node_at(flags.hosts[i], i + 1);
@@ -146,7 +148,7 @@ status init_cluster(const init_flags& flags, const common_flags& common) {
 void add_cluster_init_command(CLI::App& cluster, invocation& call) {
   auto flags = std::make_shared<init_flags>();
   auto* command = cluster.add_subcommand(
-      "init", "Write cluster.conf for a new cluster with TLS, admission by invitation, metrics and backups");
+      "init", "Write cluster.conf for a new cluster with TLS, admission by invitation, a gateway, metrics and backups");
   command
       ->add_option("HOSTS", flags->hosts,
                    "Each node as [NAME=]HOST[:PORT]; the defaults are node-1, node-2 and so on, and port 7000")

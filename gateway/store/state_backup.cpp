@@ -1,0 +1,49 @@
+#include "gateway/store/state_backup.hpp"
+
+#include "gateway/store/deduplication.hpp"
+
+namespace signet::gateway {
+
+account_id account_of_row(storage::table_ref where, bytes_view key) {
+  const auto offset = where.slot == table::key_expiry.slot ? sizeof(wall_ms) : 0;
+  if (where.slot == table::format.slot || key.size() < offset + account_id::size)
+    return {};
+  return account_id::from(key.subspan(offset, account_id::size)).value();
+}
+
+bytes gather_state(const storage::read_txn& txn) {
+  // A key without its reply still prevents a second message.
+  constexpr std::size_t replies_until_bytes = 256 << 20;
+  bytes out;
+  for (const auto& where :
+       {table::keys, table::key_expiry, table::sessions, table::retained, table::readers, table::replies})
+    scan_prefix(txn, where, {}, [&](const storage::row& each) {
+      const bool is_packet = where.slot == table::keys.slot &&
+                             as_text(each.key).starts_with(as_text(packet_keys_of(account_of_row(where, each.key))));
+      if (is_packet || (where.slot == table::replies.slot && out.size() > replies_until_bytes))
+        return;
+      out.push_back(where.slot);
+      append_sized(out, each.key);
+      append_sized(out, each.value);
+    });
+  return out;
+}
+
+status restore_state(const std::filesystem::path& directory, bytes_view rows, const std::set<account_id>& accounts) {
+  if (rows.empty() || accounts.empty())
+    return {};
+  return open_store_files({.directory = directory}).transform([&](const auto& files) {
+    auto txn = files->write();
+    auto wanted = accounts;
+    std::erase_if(wanted, [&](const account_id& each) { return has_account(txn, each); });
+    for (row_reader fields{rows}; !fields.rest().empty();) {
+      const auto where = all_tables.at(fields.take(1)[0]);
+      const auto key = fields.sized(), value = fields.sized();
+      if (wanted.contains(account_of_row(where, key)))
+        txn.put(where, key, value);
+    }
+    txn.commit();
+  });
+}
+
+} // namespace signet::gateway

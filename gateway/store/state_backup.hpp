@@ -1,0 +1,19 @@
+#pragma once
+// The rows of the store that belong in a backup: idempotency keys with their replies, sessions, retained messages and
+// the positions of readers. Queued deliveries, wills and unsent messages are left out, since a restore would repeat
+// them.
+//
+//   rows = { table u8 ‖ key, sized ‖ value, sized }
+
+#include "gateway/store/store.hpp"
+
+namespace signet::gateway {
+
+bytes gather_state(const storage::read_txn& txn);
+/// Only for those of these accounts of which the store has no rows. locked: a gateway is running.
+status restore_state(const std::filesystem::path& directory, bytes_view rows, const std::set<account_id>& accounts);
+
+/// The account to which a row belongs. Zero: none.
+account_id account_of_row(storage::table_ref where, bytes_view key);
+
+} // namespace signet::gateway
