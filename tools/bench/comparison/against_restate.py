@@ -1,6 +1,6 @@
 """What the sections `requests`, `http`, `steps` and `calls` share: the warm-up, the rounds and the table."""
 import contextlib
-from typing import ContextManager, Iterator
+from typing import ContextManager, Iterator, Mapping
 
 from . import cpu, restate
 from .asking import Load, System
@@ -20,12 +20,17 @@ def prepare() -> None:
 
 @contextlib.contextmanager
 def warmed_up(
-    signet: ContextManager[System], peer: ContextManager[System], load: Load, plan: Plan
+    signet: ContextManager[System],
+    peer: ContextManager[System],
+    load: Load,
+    plan: Plan,
+    others: Mapping[str, ContextManager[System]] | None = None,
 ) -> Iterator[Systems]:
     """Node.js runs the clients and Restate's handlers, and needs thousands of requests to compile their hot code."""
     print(f"\nThe peer is {restate.version()}.")
-    with signet as ours, peer as theirs:
-        systems = {SIGNET: ours, RESTATE: theirs}
+    with contextlib.ExitStack() as stack:
+        sides = {SIGNET: signet, **(others or {}), RESTATE: peer}
+        systems = {side: stack.enter_context(each) for side, each in sides.items()}
         for side, system in systems.items():
             say(f"warming up {side} with {plan.warmup_operations:,} operations")
             system.ask(load, operations=plan.warmup_operations)

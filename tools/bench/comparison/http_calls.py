@@ -10,6 +10,8 @@ prepare = against_restate.prepare
 
 
 def run(plan: Plan) -> aims.Results:
-    with warmed_up(python_bots.over_http(), restate.running("counter", with_keys=True), MANY, plan) as systems:
+    others = {"separate gateway": python_bots.over_http(), "three nodes": python_bots.over_http_at_nodes("abc")}
+    ours, peer = python_bots.over_http_at_nodes("a"), restate.running("counter", with_keys=True)
+    with warmed_up(ours, peer, MANY, plan, others) as systems:
         compare(systems, [ONE, MANY], plan, "request")
     return {}

@@ -6,7 +6,8 @@ import shutil
 import zipapp
 from typing import Iterator
 
-from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.gateway.front_door import FrontDoor
+from tests.system.gateway.gateway_fixture import Account, Gateway
 from tests.system.support.processes import wait_for
 
 from . import SOURCE
@@ -57,7 +58,24 @@ def over_http() -> Iterator[System]:
         account = gateway.add_account("backend", "--allow", "counters")
         gateway.start()
         stack.callback(gateway.shut_down, GRACE_S)
-        url = gateway.url("/v1/actors/counters/counter/USER?wait")
-        command = ["node", SCRIPTS / "ask-http.mjs", "signet", url, "--with-keys"]
-        environment = {**os.environ, "LOGIN": f"{account.name}:{account.password}"}
-        yield stack.enter_context(connected(command, [node.process.pid, gateway.process.pid], [], environment))
+        yield stack.enter_context(http_users(gateway.ports["http"], account, [node.process.pid, gateway.process.pid]))
+
+
+@contextlib.contextmanager
+def over_http_at_nodes(names: str) -> Iterator[System]:
+    """The same through the gateway in the nodes, at the node where it is active."""
+    with FrontDoor(names, listeners=("http",), linked=len(names) > 1) as cluster, contextlib.ExitStack() as stack:
+        for each in cluster.members:
+            stack.callback(each.shut_down, GRACE_S)
+        node = cluster.holder()
+        node.lift_quotas()
+        node.signet("bot", "deploy", pack("counters", node.directory), "--data", node.data)
+        account = cluster.add_account(node, "backend", "--allow", "counters")
+        servers = [pid for each in cluster.members for pid in (each.process.pid, cluster.gateway_process(each))]
+        yield stack.enter_context(http_users(cluster.ports_of(node)["http"], account, servers))
+
+
+def http_users(port: int, account: Account, servers: list[int]) -> contextlib.AbstractContextManager[System]:
+    url = f"http://127.0.0.1:{port}/v1/actors/counters/counter/USER?wait"
+    command = ["node", SCRIPTS / "ask-http.mjs", "signet", url, "--with-keys"]
+    return connected(command, servers, [], {**os.environ, "LOGIN": f"{account.name}:{account.password}"})
