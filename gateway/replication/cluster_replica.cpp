@@ -2,6 +2,7 @@
 
 #include "gateway/store/state_backup.hpp"
 #include "gateway/store/stored_lane.hpp"
+#include "messages/envelope/labels.hpp"
 #include "messages/util/hooks.hpp"
 
 namespace signet::gateway {
@@ -56,6 +57,16 @@ cluster_replica::cluster_replica(state_link& link, const row_codec& codec, const
 status cluster_replica::load(storage::environment& into) {
   return load_state(link_, codec_, claimed_.epoch, into).transform([&](slot_owners found) {
     owners_ = std::move(found);
+    auto txn = into.write();
+    const auto marker = row_key({}); // for the gateway as a whole
+    const auto known = find_row(txn, table::restores, marker);
+    if ((known ? row_reader{*known}.number() : 0) == claimed_.restored_ms)
+      return;
+    txn.observe(this);
+    skip_packet_ids(txn);
+    txn.put(table::restores, marker, big_endian(claimed_.restored_ms));
+    txn.observe(nullptr);
+    txn.commit();
   });
 }
 

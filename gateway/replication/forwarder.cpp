@@ -9,8 +9,8 @@
 namespace signet::gateway {
 namespace {
 
-/// Longer than a takeover.
-constexpr std::chrono::seconds holder_wait_max{8};
+/// The first is longer than a takeover. The second lets a holder answer a whole fleet that connects at once.
+constexpr std::chrono::seconds holder_wait_max{8}, greeting_time_max{30};
 
 bytes response_without_holder() {
   const std::string body = R"({"type":"about:blank","title":"Service Unavailable","status":503,)"
@@ -54,7 +54,7 @@ void forwarder::accept_next(acceptor& at, const accepted_handler& then) {
     }
     const auto from = proxied::plain(socket.remote_endpoint(problem).address());
     const auto end = std::make_shared<tunnel_end>(io_, descriptor{socket.release()});
-    end->close_after(std::chrono::seconds{20});
+    end->close_after(greeting_time_max);
     then(end, from);
     accept_next(at, then);
   });
@@ -107,7 +107,7 @@ void forwarder::forward(const client_ptr& client) {
   const auto link = std::make_shared<tunnel_end>(io_, begin_connecting(*holder_));
   to_holder_.insert(link.get());
   link->on_end = [this, ended = link.get()] { to_holder_.erase(ended); };
-  link->close_after(holder_wait_max);
+  link->close_after(greeting_time_max);
   greet_holder(link, *tls_, gateway_, client->protocol, client->address, [client, link, try_again](bool serves) {
     if (!serves)
       return try_again();

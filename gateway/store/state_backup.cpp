@@ -1,6 +1,7 @@
 #include "gateway/store/state_backup.hpp"
 
 #include "gateway/store/deduplication.hpp"
+#include "messages/envelope/labels.hpp"
 
 namespace signet::gateway {
 
@@ -9,6 +10,17 @@ account_id account_of_row(storage::table_ref where, bytes_view key) {
   if (where.slot == table::format.slot || key.size() < offset + account_id::size)
     return {};
   return account_id::from(key.subspan(offset, account_id::size)).value();
+}
+
+void skip_packet_ids(storage::write_txn& txn, bytes_view account) {
+  std::vector<bytes> sessions;
+  scan_prefix(txn, table::sessions, account, [&](const storage::row& each) { sessions.push_back(to_bytes(each.key)); });
+  for (const auto& key : sessions) {
+    const auto last = find_row(txn, table::deliveries, key);
+    // It is random, because the same backup can be restored twice.
+    const auto distance = 16'384U + read_u16(random_id<account_id>(system_random()).raw.data()) / 2U;
+    txn.put(table::deliveries, key, big_endian(((last ? row_reader{*last}.number() : 0) + distance) % 65'536));
+  }
 }
 
 bytes gather_state(const storage::read_txn& txn) {
@@ -42,6 +54,8 @@ status restore_state(const std::filesystem::path& directory, bytes_view rows, co
       if (wanted.contains(account_of_row(where, key)))
         txn.put(where, key, value);
     }
+    for (const auto& each : wanted)
+      skip_packet_ids(txn, each.view());
     txn.commit();
   });
 }

@@ -1,5 +1,6 @@
 """Clients that know the addresses of several nodes, and try the next one after any failure."""
 
+import contextlib
 import http.client
 import itertools
 import threading
@@ -26,9 +27,13 @@ class RoamingClient:
         self.thread = threading.Thread(target=self.run, daemon=True)
 
     def run(self):
-        while not self.is_stopping.wait(self.pause_s):
+        while not self.is_stopping.is_set():
+            self.pause()
             self.send(len(self.answered))
             self.answered.append(time.monotonic())
+
+    def pause(self):
+        time.sleep(self.pause_s)
 
     def finish(self):
         self.is_stopping.set()
@@ -37,30 +42,44 @@ class RoamingClient:
 
 
 class RoamingMqtt(RoamingClient):
-    """QoS 2 in both directions. `sessions` says for each connection whether its session was present."""
+    """QoS 2 in both directions. `sessions` says for each connection whether its session was present.
+
+    One thread at a time calls Paho, which can lose a publish that another thread makes while it reconnects.
+    """
 
     def __init__(self, *arguments):
         super().__init__(*arguments)
-        self.received, self.sessions, self.completed = [], [], threading.Semaphore(0)
+        self.received, self.sessions, self.completed = [], [], []
         self.client = PersistentPaho("device", clean_session=False)
         self.client.username_pw_set(self.account.name, self.account.password)
-        self.client.reconnect_delay_set(1, 1)
         self.client.on_connect = lambda _client, _data, flags, _code: self.sessions.append(flags["session present"])
         self.client.on_message = lambda _client, _data, message: self.received.append(int(message.payload))
-        self.client.on_publish = self.client.on_subscribe = lambda *_: self.completed.release()
-        self.client.on_disconnect = self.client.on_connect_fail = self.choose_next
+        self.client.on_publish = self.client.on_subscribe = lambda *_: self.completed.append(True)
         self.client.connect("127.0.0.1", next(self.ports), keepalive=3)
-        self.client.loop_start()
+        self.work_until(lambda: self.sessions)
         self.client.subscribe("from/#", 2)
         self.client.publish("state/mode", self.account.name, 1, retain=True)
-        assert self.completed.acquire(timeout=60) and self.completed.acquire(timeout=60)
+        self.work_until(lambda: len(self.completed) == 2)
 
-    def choose_next(self, *_):
-        self.client._port = next(self.ports)
+    def work_until(self, is_done):
+        while not is_done():
+            if self.client.loop(0.25) != paho.MQTT_ERR_SUCCESS:
+                time.sleep(0.1)
+                with contextlib.suppress(OSError):
+                    self.client.connect("127.0.0.1", next(self.ports), keepalive=3)
+
+    def pause(self):
+        end = time.monotonic() + self.pause_s
+        self.work_until(lambda: time.monotonic() > end)
 
     def send(self, number):
+        self.completed.clear()
         self.client.publish(f"to/{self.recipient}", str(number), 2)
-        self.completed.acquire()
+        self.work_until(lambda: self.completed)
+
+    def run(self):
+        super().run()
+        self.work_until(lambda: self.recipient != self.account.name or len(self.received) >= len(self.answered))
 
     def close(self):
         self.client.disconnect()

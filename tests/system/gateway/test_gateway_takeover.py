@@ -14,7 +14,7 @@ from tests.system.gateway.front_door import FrontDoor
 from tests.system.gateway.gateway_fixture import Account
 from tests.system.gateway.mqtt_device import Device
 from tests.system.gateway.roaming_clients import RoamingHttp, RoamingMqtt
-from tests.system.support.processes import wait_for
+from tests.system.support.processes import poll, wait_for
 
 ROUNDS = int(os.environ.get("GATEWAY_TAKEOVERS", 1))
 CLIENTS, PAUSE_S = (100, 0.5) if ROUNDS > 1 else (6, 0.2)
@@ -50,12 +50,19 @@ class Takeover(unittest.TestCase):
     def wait_for_all(self):
         """Returns when the first and the last client had completed a send that began after this call."""
         counts = [len(each.answered) for each in self.clients]
-        done = lambda: all(len(each.answered) > count + 1 for each, count in zip(self.clients, counts))  # noqa: E731
-        wait_for("an answer for each client", done, 120)
+
+        def find_waiting():
+            return [each for each, count in zip(self.clients, counts) if len(each.answered) <= count + 1]
+
+        if not poll(lambda: not find_waiting(), 60):
+            waiting = [(each.account.name, type(each).__name__, each.thread.is_alive()) for each in find_waiting()]
+            self.fail(f"no answer for {waiting}\n{self.cluster.log_tails()}")
         times = [each.answered[count + 1] for each, count in zip(self.clients, counts)]
         return min(times), max(times)
 
     def check_messages(self):
+        for each in self.clients:
+            each.is_stopping.set()
         for each in self.clients:
             each.finish()
         arrived = collections.defaultdict(list)
@@ -67,7 +74,6 @@ class Takeover(unittest.TestCase):
             if each.recipient == "bob":
                 self.assertEqual(list(map(int, arrived[each.account.permalink])), expected, each.account.name)
             else:
-                wait_for("its own messages", lambda client=each, count=len(expected): len(client.received) >= count)
                 self.assertEqual(each.received, expected, each.account.name)
             if isinstance(each, RoamingMqtt):
                 self.assertEqual(each.sessions, [0] + [1] * (len(each.sessions) - 1), each.account.name)
