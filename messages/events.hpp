@@ -2,9 +2,9 @@
 // What actors say to each other, as plain structs. Noun-like or past: the verbs are the actors' members.
 // Large payloads are shared and immutable: handing one on costs a pointer.
 
-#include "messages/entries/gateway_update.hpp"
 #include "messages/entry_result.hpp"
 #include "messages/errors.hpp"
+#include "messages/gateway_fence.hpp"
 #include "messages/ids.hpp"
 #include "messages/outcome.hpp"
 

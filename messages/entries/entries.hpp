@@ -3,6 +3,7 @@
 // the replica sets it when it appends (set_entry_time).
 
 #include "messages/entries/actor_parts.hpp"
+#include "messages/entries/gateway_update.hpp"
 #include "messages/entries/turn_span.hpp"
 #include "messages/envelope/file_tree.hpp"
 #include "messages/envelope/reader.hpp"

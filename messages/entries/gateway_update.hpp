@@ -2,6 +2,7 @@
 // What a replicated gateway writes to the log. storage/views/gateway_state.hpp has the rules.
 
 #include "messages/bytes.hpp"
+#include "messages/gateway_fence.hpp"
 #include "messages/ids.hpp"
 
 namespace signet {
@@ -33,13 +34,6 @@ struct gateway_update {
 };
 bytes gateway_updated_entry(const gateway_update& what);
 
-/// A batch of a replicated gateway is accepted only after one of its saves, and only while the same process holds the
-/// lease.
-struct gateway_fence {
-  std::uint16_t gateway = 0;  ///< the number of its lease; 0: there is no fence
-  std::uint32_t sequence = 0; ///< the low bits of that save's number
-  bool operator==(const gateway_fence&) const = default;
-};
 bytes batch_entry(bytes_view batch, gateway_fence fence);
 
 } // namespace signet

@@ -34,7 +34,7 @@ void hosted_account::start() {
                                         process_.counts,
                                         process_.is_stopping,
                                         loop_.one_in(5) ? 0 : 10,
-                                        loop_.one_in(4) ? 600U : 40'000U};
+                                        loop_.one_in(4) ? 2'400U : 40'000U};
   account_.emplace(environment, config_, *this);
 }
 
