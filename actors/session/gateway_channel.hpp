@@ -6,6 +6,7 @@
 #include "messages/mqtt/codec.hpp"
 
 #include <caf/actor.hpp>
+#include <caf/actor_addr.hpp>
 
 #include <atomic>
 #include <deque>

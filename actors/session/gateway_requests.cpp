@@ -1,5 +1,6 @@
 #include "actors/session/gateway_requests.hpp"
 
+#include "actors/supervision/guard.hpp"
 #include "messages/entries/entry_reader.hpp"
 #include "storage/retention/restores.hpp"
 #include "storage/views/gateway_state.hpp"

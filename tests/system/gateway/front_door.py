@@ -11,7 +11,7 @@ import types
 from tests.system.gateway.described_http import Client
 from tests.system.gateway.gateway_fixture import Account, Gateway
 from tests.system.support.cluster import Cluster, Member
-from tests.system.support.processes import free_ports, wait_for
+from tests.system.support.processes import free_ports, poll
 from tests.system.support.talking import lines
 
 
@@ -44,6 +44,7 @@ class CuttableLink:
                     sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
+        source.close()  # Paho cannot wait for a descriptor above 1,023.
 
     def heal(self):
         for each in self.sockets if self.is_cut else []:
@@ -122,7 +123,9 @@ class FrontDoor(Cluster):
             active = [each for each, role in roles.items() if role == "gateway_active"]
             return len(active) == 1 and list(roles.values()).count("forwarding") == len(roles) - 1 and active[0]
 
-        return wait_for("an active gateway", settled, 30)
+        if found := poll(settled, 60):
+            return found
+        raise RuntimeError(f"no gateway is active for all nodes\n{self.log_tails()}")
 
     def standbys(self):
         holder = self.holder()

@@ -121,6 +121,7 @@ class Takeover(unittest.TestCase):
                 outages[fault.__name__].append([each - began for each in self.wait_for_all()])
                 undo()
                 self.assertNotIn(mqtt.PUBACK, [each["kind"] for each in late.read_until_closed()])
+                late.close()
         self.check_messages()
         for name, times in outages.items():
             first, last = map(max, zip(*times))
