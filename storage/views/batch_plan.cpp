@@ -53,7 +53,7 @@ void batch_plan::judge_batch(applying& at, const stored_batch& batch, entry_resu
   else if (signer && !signer->stands())
     barred = outcome_code::revoked_key;
   else if (out.code == ec::taken_over)
-    barred = outcome_code::rate_limited; // like a quota, it refuses only for now
+    barred = outcome_code::rate_limited; // like a quota, it leaves the lane open for a repeat
   if (signer)
     out.identity = signer->identity;
   // Stored data: logs at level 1.
