@@ -5,6 +5,9 @@ import { createServer } from 'node:net'
 import { rowsOf } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
+/** The flags for a backup without the keys, which a test keeps itself. */
+export const UNENCRYPTED = ['--plaintext', '--keys-kept-elsewhere']
+
 /** A node of its own, and messengers that collect their errors. */
 export async function start(t, settings) {
   const node = await Node.start(settings)
@@ -18,7 +21,7 @@ export async function start(t, settings) {
     node,
     open,
     errors,
-    backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, '--plaintext', ...flags]),
+    backUp: (...flags) => node.signet(['backup', node.path('backup'), '--data', data, ...UNENCRYPTED, ...flags]),
     async restore({ withErasures = false } = {}) {
       await node.kill()
       const list = node.path('erasures')

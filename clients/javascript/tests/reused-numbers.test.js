@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { closeWhenProved, start } from './restores.js'
+import { closeWhenProved, start, UNENCRYPTED } from './restores.js'
 
 test('the messages between two restores are reported, whether the lane is shorter, as long or longer', async (t) => {
   const { node, open, errors, backUp, restore } = await start(t)
@@ -24,7 +24,7 @@ test('the messages between two restores are reported, whether the lane is shorte
   await send([1, 1, 1, 1])
   backUp()
   await send([2, 2, 2, 2])
-  node.signet(['backup', node.path('newer'), '--data', node.path('data'), '--plaintext'])
+  node.signet(['backup', node.path('newer'), '--data', node.path('data'), ...UNENCRYPTED])
   await restore()
   assert.deepEqual(await send([0, 1, 2, 3]), ['none', '2 to 3', '2 to 3', '2 to 3'])
   renameSync(node.path('newer'), node.path('backup'))

@@ -43,6 +43,9 @@ export class Node {
     this.#process = spawn(binary, args.map(String), { env: this.#environment, stdio: ['ignore', 'pipe', 'ignore'] })
     const [line] = await once(createInterface(this.#process.stdout), 'line')
     this.ready = JSON.parse(line)
+    if (this.ready.on_hold) {
+      await this.run(['cluster', 'go-live', '--data', this.path('data'), '--yes', '--no-takeover'])
+    }
   }
 
   get ws () {

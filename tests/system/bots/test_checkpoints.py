@@ -85,7 +85,7 @@ class Checkpoints(Operating):
 
     def test_a_restored_backup_continues_after_the_finished_steps(self):
         self.start_agents("a")
-        self.order("backup", self.here / "backup")
+        self.order("backup", self.here / "backup", "--keys-kept-elsewhere")
         self.node.kill()
         self.assertEqual(self.restore(self.here / "backup").returncode, 0)
         self.serving(self.node)

@@ -201,7 +201,7 @@ class Copies(WithProject):
         self.start(Node())
         self.deploy(self.write({"__main__.py": EVALUATOR}))
         self.node.stop()
-        self.signet("backup", "--data", self.node.data, "node.backup")
+        self.signet("backup", "--data", self.node.data, "node.backup", "--keys-kept-elsewhere")
         (self.here / "restored").mkdir(mode=0o700)
         shutil.copytree(self.node.data / "keys", self.here / "restored/keys")
         self.signet("restore", "node.backup", "--data", "restored")

@@ -156,7 +156,7 @@ class Invocations(Operating):
         self.deploy(KEYS)
         self.order("bot", "pause", "shop")
         self.send("alice", "shop", "order")
-        self.order("backup", self.here / "old")
+        self.order("backup", self.here / "old", "--keys-kept-elsewhere")
         self.order("bot", "resume", "shop")
         keys = self.replies(2)
         self.restore(self.here / "old")

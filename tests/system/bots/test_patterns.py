@@ -114,7 +114,7 @@ class Patterns(Operating):
         self.says("submit 7")
         self.wait_for_messages("bob", 1)
         self.assertIn("waits for a signal of type Decide", self.state("expense/7"))
-        self.order("backup", self.here / "backup")
+        self.order("backup", self.here / "backup", "--keys-kept-elsewhere")
         self.assertEqual(self.restore(self.here / "backup").returncode, 0)
         self.serving(self.node)
         self.says("approve 7", "bob")

@@ -19,6 +19,7 @@ class Machine(Member):
         directory.mkdir()
         super().__init__(types.SimpleNamespace(directory=directory, conf=directory / "cluster.conf"), name)
         self.mqtts, self.metrics, self.gateway_mqtts, self.gateway_https, self.gateway_link = free_ports(5)
+        self.variables = {}
 
     def environment(self):
         ports = {"LISTEN_MQTT": self.mqtt, "LISTEN_MQTTS": self.mqtts, "ADMIN_LISTEN": self.metrics}
@@ -26,7 +27,8 @@ class Machine(Member):
         listeners = {f"SIGNET_{key}": f"127.0.0.1:{port}" for key, port in ports.items()}
         settings = {"SIGNET_LISTEN_WSS": "", "SIGNET_STORAGE_FREE_PERCENT_MIN": "0"}
         settings["SIGNET_GATEWAY_LINK_PORT"] = str(self.gateway_link)
-        return Workspace.environment(self) | listeners | settings | scaled(small=SHORT_PERIODS, full={})
+        settings |= scaled(small=SHORT_PERIODS, full={})
+        return Workspace.environment(self) | listeners | settings | self.variables
 
     def install_certificate(self):
         made = make_certificate(self.directory)

@@ -162,7 +162,7 @@ class Schedule(BucketCase):
         del os.environ["AWS_ENDPOINT_URL"]
         settings: dict[str, object] = {"s3.endpoint": self.endpoint, "s3.credentials_file": credentials}
         settings |= {"backup.location": self.location, "backup.passphrase_file": self.key, "backup.interval_s": 1}
-        self.start_node(settings)
+        self.start_node(settings | {"backup.continuous_interval_s": 0})
 
         def problems() -> str:
             return json.dumps(self.node.status()["problems"])
@@ -190,6 +190,7 @@ class Schedule(BucketCase):
         self.node.stop()
         self.backup()
         self.node.settings |= {"backup.location": self.location, "backup.passphrase_file": self.key}
+        self.node.settings["backup.continuous_interval_s"] = 0
         self.node.start()
         recorded = wait_for("a backup with an age", lambda: self.node.status().get("backup"))
         self.assertEqual(len(self.listed()), 2)

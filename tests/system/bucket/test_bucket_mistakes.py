@@ -17,15 +17,15 @@ class ClusterSecret(FileBucketCase):
         self.found("ab")
         self.deploy_diary(self.here)
         with_secret = self.backup("--with-keys")["file"]
-        without_keys = self.backup()["file"]
+        unencrypted = self.order("backup", self.here / "plain.backup", "--keys-kept-elsewhere")[0]["file"]
 
-        self.assertIn("cluster.seed", self.restore_every_node(without_keys)[-1].stderr)
+        self.assertIn("cluster.seed", self.restore_every_node(unencrypted)[-1].stderr)
         wait_for("the problem", lambda: "lacks the cluster secret" in self.urgent_problems())
         wait_for("the restore event", lambda: self.node.events("restore"))
         self.order("bucket", "take-over", self.location, "--yes")
         self.expire_existing_backups()
         done = self.try_backup("--with-keys", "--json")
-        self.assert_refused(done, 0, "No older backup is deleted")
+        self.assert_refused(done, 1, "No older backup is deleted")
         self.assertTrue(json.loads(done.stdout)["cluster_secret_missing"])
         self.assertIn(with_secret, self.listed())
 
@@ -43,9 +43,10 @@ class ClusterSecret(FileBucketCase):
         saved_keys = self.node.data / "keys"
         self.node = self.new_node()
         self.order("restore", self.location, "--passphrase-file", self.key, "--new-keys")
+        (self.node.data / "keys/cluster.seed").unlink()
         self.node.start()
         done = self.try_order("backup", self.here, "--with-keys", "--passphrase-file", self.key)
-        self.assert_refused(done, 0, "lacks their cluster secret")
+        self.assert_refused(done, 1, "lacks their cluster secret")
         self.assertIn("bot diary cannot run, because this node has another cluster secret", self.urgent_problems())
         self.node.stop()
         shutil.copy(saved_keys / "cluster.seed", self.node.data / "keys")
@@ -63,7 +64,7 @@ class Takeover(FileBucketCase):
         wait_for("the restore event", lambda: self.node.events("restore"))
         self.order("bucket", "take-over", self.location, "--yes")
 
-        self.serving(late)
+        self.serving(*self.cluster.members)
         self.assertEqual(late.stop(), 0)  # A node writes its pending events before it stops.
         self.serving(late)
         self.backup()

@@ -70,6 +70,8 @@ class Disaster(MachinesCase):
         )
 
     def survive(self):
+        for each in self.machines:  # only the recovery record must know of the erasure
+            each.variables["SIGNET_BACKUP_CONTINUOUS_INTERVAL_S"] = "0"
         self.set_up_cluster("--backup", self.location)
         shutil.copy(self.node.directory / "recovery.key", self.key)
         wait_for("a verified backup", lambda: any("backup_verified" in each.words() for each in self.machines), 60)

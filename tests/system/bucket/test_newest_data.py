@@ -19,7 +19,7 @@ class NewestData(FileBucketCase):
         return [" ".join(each["scope"]) for each in found if each["kind"] == "backup"]
 
     def schedule(self, **more):
-        keys = {"location": self.location, "passphrase_file": str(self.key), **more}
+        keys = {"location": self.location, "passphrase_file": str(self.key), "continuous_interval_s": 0, **more}
         return {f"backup.{key}": setting for key, setting in keys.items()}
 
     def check_expiry(self):
@@ -29,9 +29,9 @@ class NewestData(FileBucketCase):
         whole, keys = "log files keys cluster_secret", "log keys cluster_secret"
         for words, expected in (
             (["--with-keys"], [whole]),
-            (["--without-files"], [whole, "log"]),
-            ([], [whole, "log files"]),
-            (["--without-files", "--with-keys"], [whole, "log files", keys]),
+            (["--without-files"], [whole, "log cluster_secret"]),
+            ([], [whole, "log files cluster_secret"]),
+            (["--without-files", "--with-keys"], [whole, "log files cluster_secret", keys]),
             (["--with-keys"], [whole]),
         ):
             self.expire_existing_backups()
@@ -74,7 +74,8 @@ class NewestData(FileBucketCase):
         self.assertIn("is damaged", self.signet(*words, check=False).stderr)
         self.backup("--config", SOURCE / "cluster.conf")
         self.assertEqual(self.signet(*words).stderr, "")
-        self.assertFalse((self.here / "trial/keys/cluster.seed").exists())
+        restored, original = (data / "keys/cluster.seed" for data in (self.here / "trial", self.node.data))
+        self.assertEqual(restored.read_bytes(), original.read_bytes())
 
     def test_an_unencrypted_backup_is_not_restored_without_the_erasures_beside_it(self):
         self.location = str(self.here)

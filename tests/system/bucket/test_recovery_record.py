@@ -25,12 +25,17 @@ class RecoveryRecord(FileBucketCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         return max(self.here.glob("backups/*.backup"))
 
+    def backup_without_the_secret(self):
+        """An unencrypted backup beside the record, so that a restore can get the secret only from the record."""
+        return self.order("backup", self.here / "backups/plain.backup", "--keys-kept-elsewhere")[0]["file"]
+
     def continue_without_the_secret(self, backup):
         """Returns the lost secret."""
         secret = (self.node.data / "keys/cluster.seed").read_bytes()
         self.node = self.new_node()
         self.signet = self.node.signet
         self.order("restore", backup, "--passphrase-file", self.key, "--new-keys")
+        (self.node.data / "keys/cluster.seed").unlink()
         self.node.start()
         wait_for("the restore event", lambda: self.node.events("restore"))
         self.order("bucket", "take-over", self.location, "--yes")
@@ -43,8 +48,8 @@ class RecoveryRecord(FileBucketCase):
 
     def test_a_bot_with_a_new_cluster_secret_does_not_displace_the_old_one(self):
         self.deploy_diary(self.node.directory)
-        backup = self.backup_with_record()
-        secret = self.continue_without_the_secret(backup)
+        backup = self.backup_without_the_secret()
+        secret = self.continue_without_the_secret(self.backup_with_record())
         self.deploy_python(self.node.directory, "second", "import signet_bot\nsignet_bot.Bot('second').run()\n")
         self.assertIn("No older backup is deleted", self.try_backup("--with-keys", "--config", self.config).stderr)
         self.assert_restores_secret(backup, secret)
@@ -52,7 +57,8 @@ class RecoveryRecord(FileBucketCase):
     def test_neither_does_a_restore_to_the_time_before_the_first_bot(self):
         early = self.backup_with_record()
         self.deploy_diary(self.node.directory)
-        backup = self.backup_with_record()
+        backup = self.backup_without_the_secret()
+        self.backup_with_record()
         secret = self.continue_without_the_secret(early)
         self.backup_with_record()
         self.assert_restores_secret(backup, secret)
@@ -60,7 +66,7 @@ class RecoveryRecord(FileBucketCase):
     def test_the_record_corrects_a_backup_with_the_wrong_cluster_secret(self):
         self.deploy_diary(self.node.directory)
         secret = self.continue_without_the_secret(self.backup_with_record())
-        self.assert_restores_secret(self.backup_with_record("--with-keys"), secret)
+        self.assert_restores_secret(self.backup_with_record("--with-keys", "--keys-kept-elsewhere"), secret)
 
     def test_erasures_under_a_new_recovery_secret_apply_to_older_backups(self):
         backup, old_key = self.backup_with_record(), self.key
@@ -100,7 +106,7 @@ class ScheduledRecord(FileBucketCase):
 
     def start_schedule(self, hooks=None):
         schedule = {"backup.location": str(self.directory), "backup.passphrase_file": str(self.key)}
-        self.start_node(schedule | (hooks or {}))
+        self.start_node(schedule | {"backup.continuous_interval_s": 0} | (hooks or {}))
         for event in "backup_uploaded", "recovery_record_saved":
             wait_for(event, lambda: event in self.node.words(), 60)
 

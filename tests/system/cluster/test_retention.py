@@ -78,7 +78,7 @@ class ThreeNodes(Talking):
         )
         print(f"0 marks on three nodes, of which one was away, after {time.monotonic() - begun:.1f} s", file=sys.stderr)
 
-        self.order("backup", "after")
+        self.order("backup", "after", "--keys-kept-elsewhere")
         self.assertEqual([(here / "after").read_bytes().count(each.encode()) for each in (MARK, KEPT)], [0, 1])
         self.signet("restore", "after", "--data", "restored", "--name", "a", "--new-keys")
         self.assertIn("verify OK", self.signet("verify", "restored", "--checkpoint", "head").stdout)

@@ -177,6 +177,7 @@ class OneNode(DoorTest):
         cluster.signet("restore", "saved.backup", "--data", node.data, "--key-file", key)
         before = node.words().count("gateway_active")
         node.start()
+        node.go_live()
         wait_for("the gateway", lambda: node.words().count("gateway_active") > before, 60)
         self.post(node, account, "once")
         self.assertEqual(texts(cluster.people.inbox()), ["once"])

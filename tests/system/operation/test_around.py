@@ -74,7 +74,7 @@ class Around(unittest.TestCase):
             f"--web.listen-address=127.0.0.1:{port}",
         )
         wait_for("the alert", lambda: ask('ALERTS{alertname="SignetNoBackup",alertstate="firing"}'), 60)
-        cluster.signet("backup", "backup", "--data", cluster["a"].data)
+        cluster.signet("backup", "backup", "--data", cluster["a"].data, "--keys-kept-elsewhere")
         wait_for("quiet", lambda: alerts() <= {"SignetSlowDisk"})
         panels = json.loads((AROUND / "dashboard.json").read_text())["panels"]
         queries = [

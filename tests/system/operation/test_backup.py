@@ -149,7 +149,7 @@ class Backup(unittest.TestCase):
         node = self.start()
         node.stop()
         file, new = node.directory / "backup", node.directory / "restored"
-        self.assertIn("without keys", node.signet("backup", file, "--data", node.data).stdout)
+        self.assertIn("without keys", node.signet("backup", file, "--data", node.data, "--keys-kept-elsewhere").stdout)
         self.refused(node, 73, "holds no keys of node node-1", "restore", file, "--data", new)
         new.mkdir(0o700, exist_ok=True)
         shutil.copytree(node.data / "keys", new / "keys")
@@ -167,7 +167,7 @@ class Backup(unittest.TestCase):
         node = self.start()
         node.stop()
         file, new, conf = node.directory / "backup", node.directory / "restored", node.directory / "cluster.conf"
-        node.signet("backup", file, "--data", node.data)
+        node.signet("backup", file, "--data", node.data, "--keys-kept-elsewhere")
         new.mkdir(0o700)
         shutil.copytree(node.data / "keys", new / "keys")
         node.signet("restore", file, "--data", new)
@@ -263,7 +263,7 @@ class BackupOfACluster(unittest.TestCase):
         for each in cluster.members:
             each.start()
         leader = cluster.leader()
-        leader.wait_until_listening(leader.mqtt)  # a restored node leads before it accepts clients
+        leader.go_live()
         # Her next message follows one that is gone, and still stands with her: it goes first.
         again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
         self.assertIn("the node has lost 1 message that it had accepted", again.stderr)

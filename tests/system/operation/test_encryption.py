@@ -101,7 +101,7 @@ class Encryption(unittest.TestCase):
         alice.send(envelope.Batch(alice.key, [lane.next(each) for each in to_bot]))
         wait_for("the dead letter", lambda: '"letter"' in node.signet("bot", "dead-letters", "diary", "--data", node.data, "--json").stdout)
         self.backup = node.directory / "backup"
-        node.signet("backup", self.backup, "--data", node.data)
+        node.signet("backup", self.backup, "--data", node.data, "--keys-kept-elsewhere")
         node.kill()
         return self.markers + to_bot + [each.replace(b"diary", b"timer") for each in to_bot[:20]]
 

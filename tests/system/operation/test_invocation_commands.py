@@ -107,7 +107,7 @@ class Invocations(Desk, Operating):
             self.start(mode, f"k{number}")
         whole = self.listed()
         self.assertEqual([each["actor"] for each in whole], [f"job/k{number}" for number in range(5)])
-        self.order("backup", self.here / "backup")
+        self.order("backup", self.here / "backup", "--keys-kept-elsewhere")
         self.assertEqual(self.restore(self.here / "backup").returncode, 0)
         self.serving(self.node)
         (first,) = self.order("invocation", "list", "--limit", 2)

@@ -1,4 +1,5 @@
 """After a restore from an old backup, what was deleted stays deleted, and senders and readers resume."""
+import concurrent.futures
 import json
 import pathlib
 import socket
@@ -55,11 +56,14 @@ class Deletions(Operating):
         restored = self.restore(self.here / "old", "--erasures", listed, "--json")
         self.assertEqual((restored.returncode, restored.stderr, json.loads(restored.stdout)["erasures"]), (0, "", 4))
         a.start()
-        first = wait_for(
-            "a login",
-            lambda: self.try_talk("inbox", "--as", "bob", "--from", 1, "--json").stdout.count("position")
-            and self.inbox("bob"),
-        )
+        with concurrent.futures.ThreadPoolExecutor() as pool:  # the first read does not wait for the command
+            going_live = pool.submit(a.go_live)
+            first = wait_for(
+                "a login",
+                lambda: self.try_talk("inbox", "--as", "bob", "--from", 1, "--json").stdout.count("position")
+                and self.inbox("bob"),
+            )
+            going_live.result()
         self.assertEqual(first, ["stays", "gone", "gone", "gone"])
         self.assertEqual(self.stored_inbox("alice"), ["gone"])
         self.assertNotEqual(self.try_talk("send", "--as", "him", "--to", "bob", "back").returncode, 0)
@@ -170,7 +174,7 @@ class Deletions(Operating):
             )
         self.serving(a, b)
         self.send("him", "bob", "new")
-        self.serving(c)
+        self.serving(a, b, c)
         self.send("him", "bob", "newer")
         self.assertEqual(self.stored_inbox("bob"), ["gone", "new", "newer"])
         # Every node has logged the erasure, but the list has it once.
@@ -204,6 +208,7 @@ class Deletions(Operating):
         for node in a, b:
             node.start()
         wait_for("the reason", lambda: "a majority of the clocks must agree" in str(a.status().get("problems")))
+        self.assertNotEqual(a.go_live("--wait", 1, check=False).returncode, 0)
         self.assertNotEqual(self.try_talk("inbox", "--as", "bob").returncode, 0)
         self.serving(a, b, c)
         self.assertEqual(self.stored_inbox("bob"), ["gone"])

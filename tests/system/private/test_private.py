@@ -94,7 +94,7 @@ class Private(Talking):
         controls = dict.fromkeys(("memory", "files", "backup", "log"), 0)
         backups = {each: cluster.directory / f"{each.name}.backup" for each in cluster.members}
         for each, backup in backups.items():
-            self.signet("backup", backup, "--data", each.data)
+            self.signet("backup", backup, "--data", each.data, "--keys-kept-elsewhere")
         for each, backup in backups.items():
             places = {"memory": list(memory_of(each.process)), "backup": [backup.read_bytes()]}
             self.assertTrue(any(cluster.id.encode() in part for part in places["memory"]))

@@ -36,7 +36,7 @@ class Released(unittest.TestCase):
             self.assertEqual(node.ask("alice", "counter", "1"), "3 3")
             self.assertEqual(node.signet("member", "erase", "alice", "--data", "data").stderr, "")
             self.assertEqual(node.send_from_app(), 3)
-            node.order("backup", "later")
+            node.order("backup", "later", "--keys-kept-elsewhere")
             node.signet("restore", "later", "--data", "restored", "--new-keys")
             node.stop()
             node.verified("data")

@@ -11,7 +11,7 @@ import zipfile
 
 from tests.system.released.installation import HERE, Installation, Json
 from tests.system.released.lmdb_tables import read_tables
-from tests.system.support.commands import binary
+from tests.system.support.commands import binary, keys_kept_elsewhere
 from tests.system.support.processes import wait_for
 
 FILE = bytes(range(256)) * 4
@@ -52,7 +52,7 @@ def write_erasures(node: Installation, level: int) -> None:
     node.send("carol", "dave", "private")  # the table `released` has only deletions behind an unread message
     node.send("erased", "dave", "of an erased person")
     unsent = node.send("carol", "dave", "unsent")
-    node.order("backup", "clear")
+    node.order("backup", "clear", *keys_kept_elsewhere())
     node.order("member", "erase", "erased")
     node.talk("erase", "--as", "carol", "--index", unsent["index"])
     if level >= 3:
@@ -180,4 +180,4 @@ def write_pruned_backup(node: Installation) -> None:
         copy.order("retention", "set", "--records", "1s", "--yes")
         wait_for("a snapshot", lambda: copy.status()["replica"]["beginning_index"] >= last, 120)
         copy.order("retention", "set", "--records", "forever", "--yes")
-        copy.order("backup", node.directory / "pruned")
+        copy.order("backup", node.directory / "pruned", *keys_kept_elsewhere())

@@ -21,6 +21,19 @@ LIMITS_FOR_LOAD = {"unauthenticated_per_address": 4096, "verifications_per_addre
                    "failed_logins_per_address": 100000, "identities_per_second": 10000}
 
 
+def wait_until_live(what, nodes, field):
+    """Waits for this field in the status of all nodes. If they are all on hold after a restore, they go live."""
+    def is_live():
+        statuses = [each.status() for each in nodes]
+        if statuses and all(status.get("on_hold") for status in statuses):
+            if any(each.stay_on_hold for each in nodes):
+                return True
+            nodes[0].go_live()
+            statuses = [each.status() for each in nodes]
+        return all(status.get(field) for status in statuses)
+    wait_for(what, is_live, 60)
+
+
 class Member(NodeProcess):
     """One node of the cluster."""
 
@@ -132,7 +145,7 @@ class Cluster(Workspace):
         if ended:
             raise RuntimeError(f"nodes that ended: {[each.name for each in ended]}")
         # A new cluster opens its listeners once it has a leader.
-        wait_for("all nodes listen", lambda: all(each.status().get("listening") for each in self.members), 60)
+        wait_until_live("all nodes listen", self.members, "listening")
 
     def __enter__(self):
         try:

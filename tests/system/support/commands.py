@@ -1,4 +1,5 @@
 """Runs the signet program that SIGNET_BINARY names, isolated from the settings and the home of the user."""
+import functools
 import os
 import pathlib
 import subprocess
@@ -11,6 +12,17 @@ def binary():
     if not path or not os.access(path, os.X_OK):
         sys.exit("SIGNET_BINARY must name the signet program under test, for example SIGNET_BINARY=$(tools/build)")
     return os.path.abspath(path)
+
+
+@functools.cache
+def backup_help(program):
+    return subprocess.check_output([program, "backup", "--help"], text=True)
+
+
+def keys_kept_elsewhere():
+    """The flags for an unencrypted backup of a cluster with bots, for code that also runs releases before 0.5.0."""
+    flag = "--keys-kept-elsewhere"
+    return [flag] if flag in backup_help(binary()) else []
 
 
 def temporary_directory(prefix="signet-test-"):

@@ -13,7 +13,7 @@ import time
 
 from tests.system.support import admin
 from tests.system.support.commands import Workspace, binary, temporary_directory
-from tests.system.support.processes import Server, free_ports
+from tests.system.support.processes import Server, free_ports, wait_for
 
 SOURCE = pathlib.Path(__file__).resolve().parents[3]
 # A test hook for the environment of a node: it deletes what has expired twice a second, instead of every 3 s.
@@ -38,6 +38,7 @@ class NodeProcess(Server, Workspace):
     """What a development node and a node of a cluster have in common. A subclass sets `data` and `address`."""
 
     program = None  # the process runs this release instead of SIGNET_BINARY; commands do not
+    stay_on_hold = False  # otherwise the code that waits for a restored node makes it go live
 
     @property
     def url(self):
@@ -46,6 +47,12 @@ class NodeProcess(Server, Workspace):
     def admin(self, path, action, **fields):
         """Calls an endpoint of messages/admin, for example admin("/bots", "show", bot="echo"), without starting a process."""
         return admin.call(self.data, path, action, fields)
+
+    def go_live(self, *words, check=True):
+        """Ends the hold of a restored cluster, without a takeover. Returns the finished command."""
+        wait_for("the node answers", self.status, 60)
+        command = "cluster", "go-live", "--data", self.data, "--yes", "--no-takeover", "--json", *words
+        return self.signet(*command, check=check, timeout=180)
 
     def log(self, first=1):
         """The entries of `signet log --json`, also while the node runs."""
@@ -90,7 +97,7 @@ class Node(NodeProcess):
     variables: added to the environment as they are.
     """
 
-    def __init__(self, settings=None, echo=False, keep=False, variables=None):
+    def __init__(self, settings=None, echo=False, keep=False, variables=None, stay_on_hold=False):
         self.directory = temporary_directory()
         super().__init__(self.directory / "node.log")
         self.data = self.directory / "data"
@@ -98,6 +105,7 @@ class Node(NodeProcess):
         self.variables = dict(variables or {})
         self.echo = echo
         self.keep = keep
+        self.stay_on_hold = stay_on_hold
         self.ports = dict(zip(("mqtt", "ws"), free_ports(2)))
 
     def __enter__(self):
@@ -139,6 +147,9 @@ class Node(NodeProcess):
                 raise RuntimeError(f"the node ended with {self.process.wait()}")
             line += more
         self.ready = json.loads(line)
+        if self.ready.get("on_hold") and not self.stay_on_hold:
+            self.go_live()
+            self.ready["listening"] = self.status()["listening"]
         for url in self.ready["listening"]:
             scheme, _, rest = url.partition("://")
             self.ports[scheme] = int(rest.rsplit(":", 1)[1])

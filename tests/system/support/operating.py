@@ -5,7 +5,7 @@ import shutil
 import sys
 import tempfile
 
-from tests.system.support.cluster import Cluster, wait_for
+from tests.system.support.cluster import Cluster, wait_for, wait_until_live
 from tests.system.support.node import PROMPT_RETENTION
 from tests.system.support.talking import Talking
 from tests.system.support.templates import ClusterTemplate, once
@@ -70,7 +70,7 @@ class Operating(Talking):
         for node in nodes:
             if not node.running():
                 node.start()
-        wait_for("ready nodes", lambda: all(node.status().get("ready") for node in nodes), 60)
+        wait_until_live("ready nodes", nodes, "ready")
 
     def try_talk(self, *words):
         return self.signet(*words, "--node", self.node.url, check=False)

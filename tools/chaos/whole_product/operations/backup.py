@@ -4,6 +4,7 @@ import random
 import shutil
 import time
 
+from tests.system.support.commands import keys_kept_elsewhere
 from tools.chaos.chaos_cluster import FAKETIME, Node
 
 from ..model import Finding
@@ -17,9 +18,10 @@ def take(env: Environment, node: Node, to_bucket: bool) -> str:
             env.command("backup", env.bucket.backup_location, "--passphrase-file", env.backup_key, node=node)["file"]
         )
     file = env.cluster.directory / f"{env.now()}.backup"
+    words = "backup", file, *keys_kept_elsewhere()
     env.until(
         "a backup succeeds",
-        lambda: file.unlink(missing_ok=True) or env.try_command("backup", file, node=node).returncode == 0,
+        lambda: file.unlink(missing_ok=True) or env.try_command(*words, node=node).returncode == 0,
     )
     return str(file)
 
@@ -34,7 +36,8 @@ def with_wrong_clock(node: Node, days: int) -> Node:
 
 def check_wrong_clock(env: Environment, node: Node, days: int) -> None:
     file = env.cluster.directory / "shifted.backup"
-    time_ms = env.command("backup", file, "--without-files", node=with_wrong_clock(node, days))["time_ms"]
+    words = "backup", file, "--without-files", *keys_kept_elsewhere()
+    time_ms = env.command(*words, node=with_wrong_clock(node, days))["time_ms"]
     file.unlink()
     if abs(time_ms / 1000 - time.time()) > 86_400:
         raise Finding("backup-has-wrong-time", f"with a clock that is off by {days} days, a backup has {time_ms}")

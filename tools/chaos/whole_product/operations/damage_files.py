@@ -2,6 +2,8 @@
 import contextlib
 import random
 
+from tests.system.support.commands import keys_kept_elsewhere
+
 from .. import disks
 from ..checks import verify
 from ..model import Finding
@@ -18,7 +20,8 @@ def run(env: Environment, rng: random.Random) -> None:
         with contextlib.suppress(FileNotFoundError):  # it has expired meanwhile
             disks.flip_bits(rng, path, rng.choice((1, 10)))
     if rng.random() < 0.5:
-        done = env.try_command("backup", env.cluster.directory / f"{env.now()}.backup", node=node)
+        file = env.cluster.directory / f"{env.now()}.backup"
+        done = env.try_command("backup", file, *keys_kept_elsewhere(), node=node)
         if done.returncode == 0 and '"files_missing":0' not in done.stdout:
             raise Finding("backup-incomplete", f"a backup that lacks files exits with 0: {done.stdout}")
 

@@ -23,6 +23,7 @@ def is_possible(env: Environment) -> bool:
 
 def schedule(env: Environment, location: str) -> None:
     env.cluster.settings["backup"] = {"location": location, "passphrase_file": str(env.backup_key), "verify": True}
+    env.cluster.settings["backup"]["continuous_interval_s"] = 0  # only the recovery record must know of the erasure
     env.cluster.write()
     for node in env.cluster.nodes:
         node.kill()
@@ -96,6 +97,7 @@ def run(env: Environment, rng: random.Random) -> None:
     env.cluster.write()
     for node in env.cluster.nodes:
         node.start()
+    env.command(*restore.GO_LIVE)
     if gateway:
         restore_gateway.replace_home(env, gateway, location)
     env.counts["disasters"] += 1

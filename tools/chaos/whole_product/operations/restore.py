@@ -11,6 +11,9 @@ from ..model import Finding
 from ..environment import Environment
 from . import backup, empty_inbox, retention, take_over
 
+# The takeover follows in `afterwards`, once the objects that the restore has rolled back are noted.
+GO_LIVE = "cluster", "go-live", "--yes", "--no-takeover"
+
 
 def usable_backups(env: Environment) -> list[tuple[str, float, list[str]]]:
     return [each for each in env.state.get("backup", []) if each[2] == [node.name for node in env.cluster.nodes]]
@@ -67,8 +70,10 @@ def run(env: Environment, rng: random.Random) -> None:
     for node in first:
         node.start()
     if has_late_node:  # it repeats the erasures after new messages have taken their positions
+        env.try_command(*GO_LIVE, "--wait", 20)  # it fails if a majority needs the late node
         time.sleep(10)
     last.start()
+    env.command(*GO_LIVE)
     env.state["backup"] = [each for each in env.state["backup"] if each[1] <= began]
 
 
