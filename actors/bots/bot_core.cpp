@@ -225,6 +225,12 @@ void bot_core::on(bot_changed&&) {
   queue_.look_again(same_release);
   steps_.look_again();
   hosts_.choose_releases_again();
+  // Under a newer epoch, the store may say that a turn which is still open here has ended. That turn would lose its pin,
+  // keep its checkpoints, and act on another release. The epoch is read last, so that it covers all of the reads above.
+  if (scene_.reads.epoch() > epoch_) {
+    in_flight_.reset();  // no answer is needed: apply has either accepted it before that claim, or will refuse it
+    displace("another runner has claimed the bot");
+  }
 }
 
 void bot_core::on(bot_retries_ordered&& event) {
