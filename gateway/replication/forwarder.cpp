@@ -28,7 +28,14 @@ struct forwarder::waiting_client {
   client_protocol protocol;
   std::string address;
   std::function<void()> on_forwarded;
-  std::chrono::steady_clock::time_point until = std::chrono::steady_clock::now() + holder_wait_max;
+  std::chrono::steady_clock::time_point since = std::chrono::steady_clock::now();
+
+  std::chrono::steady_clock::duration waited() const { return std::chrono::steady_clock::now() - since; }
+  /// An MQTT client that has given up continues on a newer connection. The old one would take its session over, and
+  /// repeat a QoS 2 publish that the new one has completed. A client that never waits for an answer closes at once.
+  bool has_given_up() const {
+    return protocol != client_protocol::http && waited() > std::chrono::milliseconds{250} && end->is_abandoned();
+  }
 };
 
 result<std::uint16_t> forwarder::open(std::list<acceptor>& into, const endpoint& at, const std::string& setting,
@@ -94,7 +101,9 @@ result<std::uint16_t> forwarder::listen(const endpoint& at, client_protocol prot
 }
 
 void forwarder::forward(const client_ptr& client) {
-  if (std::chrono::steady_clock::now() > client->until || (!holder_ && !is_informed_)) {
+  if (client->has_given_up())
+    return;
+  if (client->waited() > holder_wait_max || (!holder_ && !is_informed_)) {
     // The pause keeps the unread request from destroying the response.
     if (client->protocol == client_protocol::http)
       client->end->write(response_without_holder(),
@@ -111,6 +120,8 @@ void forwarder::forward(const client_ptr& client) {
   greet_holder(link, *tls_, gateway_, client->protocol, client->address, [client, link, try_again](bool serves) {
     if (!serves)
       return try_again();
+    if (client->has_given_up())
+      return;
     client->on_forwarded();
     link->join(client->end);
   });

@@ -3,6 +3,7 @@
 #include <boost/asio/post.hpp>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>
+#include <poll.h>
 
 namespace signet::gateway {
 
@@ -25,6 +26,11 @@ tunnel_end::~tunnel_end() {
 void tunnel_end::close() {
   boost::system::error_code ignored;
   socket_.close(ignored);
+}
+
+bool tunnel_end::is_abandoned() {
+  pollfd watched{socket_.native_handle(), POLLRDHUP, 0};
+  return ::poll(&watched, 1, 0) > 0;
 }
 
 void tunnel_end::close_after(std::chrono::milliseconds time) {

@@ -31,6 +31,9 @@ public:
   /// Copies in both directions, until shortly after one side has ended.
   void join(const std::shared_ptr<tunnel_end>& other);
 
+  /// Whether the other side has closed, even if some of its bytes are unread.
+  bool is_abandoned();
+
   /// Pending steps fail. A later call replaces the time.
   void close_after(std::chrono::milliseconds time);
   void close();

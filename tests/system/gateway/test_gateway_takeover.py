@@ -4,15 +4,17 @@ With GATEWAY_TAKEOVERS=30, each of the three faults happens 30 times, under 100 
 """
 
 import collections
+import contextlib
 import os
 import signal
+import socket
 import time
 import unittest
 
 from tests.system.client.signet_client import mqtt
 from tests.system.gateway.front_door import FrontDoor
 from tests.system.gateway.gateway_fixture import Account
-from tests.system.gateway.mqtt_device import Device
+from tests.system.gateway.mqtt_device import V311, Device
 from tests.system.gateway.roaming_clients import RoamingHttp, RoamingMqtt
 from tests.system.support.processes import poll, wait_for
 
@@ -94,8 +96,15 @@ class Takeover(unittest.TestCase):
             self.cluster.signal_gateway(holder, signal.SIGKILL)
         return holder.start if number % 2 == 0 else lambda: None
 
+    def abandon_connection(self, standby):
+        """A client repeats such a publish on its next connection, so this one must never be served."""
+        with socket.create_connection(("127.0.0.1", self.cluster.ports_of(standby)["mqtt"])) as connection:
+            connection.sendall(mqtt.connect(V311, "gone", username=self.witness.name, password=self.witness.password))
+            connection.sendall(mqtt.publish(V311, "to/bob", b"on an abandoned connection", 2, 1))
+
     def pause(self, holder, _number):
         self.cluster.signal_gateway(holder, signal.SIGSTOP)
+        self.abandon_connection(next(each for each in self.cluster.running() if each is not holder))
         return lambda: self.cluster.signal_gateway(holder, signal.SIGCONT)
 
     def partition(self, holder, _number):
@@ -116,7 +125,7 @@ class Takeover(unittest.TestCase):
                 began = time.monotonic()
                 undo = fault(holder, number)
                 wait_for("a takeover", lambda count=before: self.count_takeovers() > count, 90)
-                if fault == self.pause:
+                with contextlib.suppress(ConnectionError):
                     late.start_publish("to/bob", b"to a former holder")
                 outages[fault.__name__].append([each - began for each in self.wait_for_all()])
                 undo()
