@@ -22,6 +22,7 @@ namespace signet {
 namespace {
 
 constexpr std::string_view gateway_cache_name = "gateway-cache";
+constexpr auto memory_home_prefix = "/dev/shm/signet-gateway-";
 
 status make_gateway_directory(const std::filesystem::path& path) {
   struct stat found {};
@@ -36,7 +37,7 @@ status make_gateway_directory(const std::filesystem::path& path) {
 
 /// The home has the keys of the accounts in plain files, so with encryption at rest it is kept in memory.
 std::filesystem::path find_memory_home(const running_node& at) {
-  return at.settings.encrypted_by ? "/dev/shm/signet-gateway-" + at.key.public_half().hex().substr(0, 16) : "";
+  return at.settings.encrypted_by ? memory_home_prefix + at.key.public_half().hex().substr(0, 16) : "";
 }
 
 status make_gateway_home(const std::filesystem::path& home, const std::filesystem::path& in_memory) {
@@ -96,9 +97,14 @@ std::map<std::string, std::string> gateway_variables() {
 
 status prepare_gateway(const node_settings& settings) {
   // Erasure would no longer reach the keys in it.
-  for (std::error_code absent; const auto each : {admin::node_gateway_home, gateway_cache_name})
-    if (settings.gateway.all().empty())
-      std::filesystem::remove_all(settings.data / each, absent);
+  if (std::error_code absent; settings.gateway.all().empty()) {
+    const auto home = settings.data / admin::node_gateway_home;
+    if (const auto target = std::filesystem::read_symlink(home, absent);
+        target.string().starts_with(memory_home_prefix))
+      std::filesystem::remove_all(target, absent);
+    std::filesystem::remove_all(home, absent);
+    std::filesystem::remove_all(settings.data / gateway_cache_name, absent);
+  }
   for (const auto& [key, address] : settings.listeners())
     if (const auto problem = key.starts_with("gateway.") ? parse_listener(address).transform(try_listening) : 0;
         problem.value_or(0) != 0)
