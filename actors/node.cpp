@@ -14,6 +14,7 @@
 #include "messages/envelope/token.hpp"
 #include "storage/log/times.hpp"
 #include "storage/replica/store.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/setup/founding.hpp"
 #include "storage/setup/logging.hpp"
 #include "storage/backup/restore_note.hpp"
@@ -82,6 +83,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   const auto policy = founding_policy(settings, options.is_open_by_default);
   if (policy)
     replicating.store.first_entries.founding_policy = admission_policy_entry(settings, *policy);
+  replicating.is_on_hold = storage::is_on_hold;
   replicating.node = settings.name;
   replicating.process = random_id<peer::process_id>(system_random());
   std::array<std::uint8_t, 8> drawn;
@@ -123,7 +125,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   s->clock = std::make_unique<node_clock>(settings.name, settings.data, log_time, restore_time);
   s->awaits_admission = awaits_admission_policy(settings, s->store->store());
   const bool lacks_invitations = !s->store->joining() && awaits_first_invitation(s->store->store(), policy);
-  s->door.restoring = s->restored.emplace(settings.data, std::move(*note)).is_closed() || s->awaits_admission ||
+  s->door.restoring = s->restored.emplace(settings.data, std::move(*note), s->key, s->store->store()).is_closed() || s->awaits_admission ||
                       s->store->level() < storage::level_served_min;
   s->look_at_clocks();
 
@@ -158,8 +160,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     return std::unexpected(listening.error());
 
   auto* at = out->state_.get();
-  // A restored node that stands alone is mostly done at once, and can then say where it listens.
-  for (int i = 0; i < 500 && !at->peers && at->door.restoring; ++i)
+  // A node that stands alone is mostly done at once, and can then say where it listens.
+  for (int i = 0; i < 500 && !at->peers && at->door.restoring && !out->is_on_hold(); ++i)
     std::this_thread::sleep_for(10ms);
   // 4. the operator's window
   auto admin = admin_server::start(settings.data / "admin.sock", settings.admin_listen, node_routes(at->running()));
@@ -203,6 +205,7 @@ std::string node::console() const {
   return "http://" + (host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + std::to_string(state_->admin->port()) + "/";
 }
 std::string node::console_link() { return state_->links.make().value_or(admin::invocations::console_link{}).url; }
+bool node::is_on_hold() const { return storage::is_on_hold(state_->store->store().read()); }
 bool node::joining() const { return state_->door.joining; }
 std::vector<node::hosted_bot> node::bots() const { return state_->hosted; }
 const cluster_id& node::cluster() const { return state_->cluster; }

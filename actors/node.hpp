@@ -35,6 +35,8 @@ public:
   std::string console_link();
   /// Has no server id yet, or no leader since it has one: takes no clients.
   bool joining() const;
+  /// It was restored, and waits for signet cluster go-live.
+  bool is_on_hold() const;
   /// Whether the cluster admitted by invitation when this node started, and no invitation had ever been made.
   bool lacks_invitations() const { return lacks_invitations_; }
   struct hosted_bot {

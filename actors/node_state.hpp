@@ -83,6 +83,8 @@ struct node::state {
   child_specs tree();
   child_specs background();
   child_specs jobs();
+  /// Whether this node is the one that makes requests to the outside.
+  bool leads_live_cluster();
   bot_services services_of_bots();
   supervision::child_spec bots();
   child_specs clients();

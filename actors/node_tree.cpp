@@ -131,13 +131,6 @@ child_specs node::state::jobs() {
     }));
   if (!settings.backup.location.empty())
     every_second("backups", [this] { backups.poll(running()); });
-  if (storage::is_restore_unrecorded(store->store().read())) {
-    static constexpr std::chrono::microseconds pause = 200ms;
-    const auto recorder = std::make_shared<restore_recorder>(store->store().read());
-    out.push_back(supervision::periodic("restore-event", pause, [this, recorder] {
-      return recorder->poll(running()) ? std::chrono::microseconds{24h} : pause;
-    }));
-  }
   if (awaits_admission)
     out.push_back(supervision::periodic("admission-policy", {}, [this, start = clock->steady()] {
       awaits_admission =
@@ -146,13 +139,12 @@ child_specs node::state::jobs() {
     }));
   if (!settings.tracing_endpoint.empty()) {
     const auto exporter = std::make_shared<span_exporter>(store->store(), settings.tracing_endpoint, stopping);
-    out.push_back(supervision::periodic("span-export", look_period, [this, exporter] {
-      return exporter->poll(query_replica(running()).leads_surely);
-    }));
+    out.push_back(supervision::periodic("span-export", look_period,
+                                        [this, exporter] { return exporter->poll(leads_live_cluster()); }));
   }
   // It also runs while Web Push is off, so that earlier subscriptions expire.
   const auto pushes = std::make_shared<push_sender>(
-      push_sender_services{store->store(), *push, *clock, [this] { return query_replica(running()).leads_surely; },
+      push_sender_services{store->store(), *push, *clock, [this] { return leads_live_cluster(); },
                            [this](bytes entry) {
                              caf::anon_send(the_replica(), propose_entry{share(std::move(entry)), false, true});
                            }});
@@ -161,6 +153,8 @@ child_specs node::state::jobs() {
     out.push_back(supervision::periodic("store-scrub", {}, [this] { return disk_watch->step(); }));
   return out;
 }
+
+bool node::state::leads_live_cluster() { return !restored->is_closed() && query_replica(running()).leads_surely; }
 
 bot_services node::state::services_of_bots() {
   bot_services shared;

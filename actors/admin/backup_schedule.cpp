@@ -3,10 +3,11 @@
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
 #include "actors/clock/node_clock.hpp"
+#include "actors/retention/restore_gate.hpp"
 #include "messages/util/test_values.hpp"
-#include "storage/backup/bucket_claim.hpp"
 #include "storage/backup/erasure_list.hpp"
 #include "storage/metadata/rows.hpp"
+#include "storage/s3/location.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/read.hpp"
 
@@ -20,13 +21,16 @@ void backup_schedule::poll(const running_node& at) {
   if (!query_replica(at).leads_surely) {
     for (auto* each : {&backup_, &verification_, &record_, &record_check_})
       each->reset();
+    log_.reset();
     newest_.clear();
     watched_ = {};
     return;
   }
   watch_for_changes(at);
-  // A restored node can be ready before its log has the restore event.
-  if (!check_ready(at) || !storage::claimant_of(at.store, at.settings.data))
+  // A full disk makes a node unready, but must not stop the log from reaching the location.
+  if (!at.restored.is_closed())
+    log_.poll(at);
+  if (!check_ready(at))
     return;
   if (record_.is_due(now) && (is_record_outdated_ || now >= full_record_at_ || record_.problem()))
     start_record(at);
@@ -51,6 +55,8 @@ void backup_schedule::watch_for_changes(const running_node& at) {
     full_record_at_ = {};
   is_record_outdated_ = is_record_outdated_ || watched_ == log_index{} || config_time != config_time_ ||
                         storage::has_erasure(at.store, watched_, applied);
+  if (const auto mark = storage::revocation_mark(at.store.read()); std::exchange(revocations_, mark) != mark)
+    is_record_outdated_ = true;
   watched_ = applied;
   config_time_ = config_time;
   if (const auto secret_time = std::filesystem::last_write_time(at.settings.backup.passphrase_file, ignored);
@@ -73,7 +79,8 @@ void backup_schedule::start_backup(const running_node& at) {
   // Without the slash, a missing directory would become the name of a file.
   std::vector<std::string> words{"backup", backup.location + (backup.location.ends_with('/') ? "" : "/"),
                                  "--data=" + at.settings.data.string(),
-                                 "--unless-newer-than=" + std::to_string(backup.interval_s)};
+                                 "--unless-newer-than=" + std::to_string(is_backup_forced_ ? 0 : backup.interval_s),
+                                 "--keys-kept-elsewhere"}; // in the recovery record
   if (backup.with_keys)
     words.emplace_back("--with-keys");
   backup_.start(std::move(words), at.settings, at.clock.steady());
@@ -94,10 +101,14 @@ void backup_schedule::take_results(const backup_settings& settings, steady_ms no
   const std::int64_t checks_apart_s = 3 * records_apart_s;
   if (const auto said = backup_.poll(settings, now); !said.is_null()) {
     take_backup_result(said);
+    is_backup_forced_ = false;
+    log_.forget_position();
     backup_.schedule(now, said.value("due_in_s", settings.interval_s));
     verification_.schedule(now, 0);
     newest_ = said.value("file", "");
   }
+  if (log_.take_result(settings, now) && !std::exchange(is_backup_forced_, true))
+    backup_.schedule(now, 0);
   if (const auto said = verification_.poll(settings, now); !said.is_null()) {
     verified_ = newest_;
     spdlog::info("backup_verified location={}", said.value("file", ""));
@@ -157,11 +168,13 @@ void backup_schedule::take_backup_result(const nlohmann::json& said) {
 }
 
 void backup_schedule::stop() {
+  log_.stop();
   for (auto* each : {&backup_, &verification_, &record_, &record_check_})
     each->stop();
 }
 
 void backup_schedule::describe(admin::node_status& out, steady_ms now) const {
+  log_.describe(out, now);
   out.backup_overdue_s = backup_.overdue_s(now);
   out.recovery_record_overdue_s = record_.overdue_s(now);
   out.backup_verification_failed = verification_.problem().has_value();

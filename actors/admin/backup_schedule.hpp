@@ -1,9 +1,9 @@
 #pragma once
-// What the leader does for [backup]: it takes backups, reads them back, and keeps the recovery record current. The
-// location says when the last backup was taken, so the schedule survives restarts and elections.
+// What the leader does for [backup]: it takes backups, reads them back, uploads the log in between, and keeps the
+// recovery record current. The location says when the last backup was taken, so the schedule survives restarts and
+// elections.
 
-#include "actors/admin/running_node.hpp"
-#include "actors/admin/scheduled_command.hpp"
+#include "actors/admin/log_shipping.hpp"
 #include "messages/entries/retention_command.hpp"
 #include "storage/raft/types.hpp"
 
@@ -31,12 +31,15 @@ private:
   scheduled_command record_{"the update of the recovery record", "recovery_record_failed", 30};
   /// A directory can be unmounted or mounted at any time. It is checked by a process, because that can hang.
   scheduled_command record_check_{"the check of the recovery record", "recovery_record_failed", 30};
+  log_shipping log_;
+  bool is_backup_forced_ = false; // the segments need one, however recent the last is
   std::string newest_, verified_; // URLs of backups
   raft::configuration members_;
   retention_ttls retention_;
 
   log_index watched_{}; // the log has been searched for erasures up to here; 0: this node has just become the leader
   std::filesystem::file_time_type config_time_{}, secret_time_{};
+  digest revocations_{};
   bool is_record_outdated_ = true;
   steady_ms full_record_at_{}; // until then, an update reads only the new part of the log
   bool is_record_full_ = false;

@@ -300,7 +300,7 @@ readiness readiness_of(const admin::node_status& status) {
     return {false, "the log is at cluster feature level " + std::to_string(replica.level),
             "wait; if this persists, install this release on the leader, node " + replica.leader};
   if (const auto waits_for = status.restore_waits_for; !waits_for.empty())
-    return {false, "restored, and not serving yet", waits_for};
+    return {false, status.on_hold ? "restored, and on hold" : "restored, and not serving yet", waits_for};
   if (const auto committed = replica.committed_index, applied = replica.applied_index;
       committed > applied + fresh_entries)
     return {false, std::to_string(committed - applied) + " entries behind", "wait; if the lag persists, check the disk"};
@@ -328,7 +328,10 @@ std::vector<admin::problem> problems_of(const admin::node_status& status) {
   judge_peers(status, out);
   judge_clock(status, out);
   judge_retention(status, out);
-  judge_files(values_of(status.services.files), !status.cluster_members.empty(), out);
+  auto files = values_of(status.services.files);
+  if (status.on_hold)  // it does not use the bucket yet
+    files.bucket.reset();
+  judge_files(files, !status.cluster_members.empty(), out);
   if (status.seals && status.seals->lag_s > seal_lag_s_max)
     out.notice("new entries are not sealed",
                "check the leader's log; if it shows seal_refused, stop that node and run signet verify");

@@ -5,7 +5,6 @@
 #include "actors/links/peering.hpp"
 #include "messages/actors.hpp"
 #include "messages/entries/entries.hpp"
-#include "storage/metadata/rows.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/vouchers.hpp"
 
@@ -40,32 +39,6 @@ void vouch_for_members(const running_node& at) {
     if (std::any_of(members.begin(), members.end(), [&](const auto& one) { return one.node == each.node; }))
       caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
                      propose_entry{share(node_vouched_entry(each)), false, true});
-}
-
-bool restore_recorder::poll(const running_node& at) {
-  constexpr std::uint64_t retry_ms = 30'000;
-  const auto replica = query_replica(at);
-  {
-    const auto txn = at.store.read();
-    if (!storage::is_restore_unrecorded(txn))
-      return true;
-    if (value(storage::read_applied(txn).index) < replica.committed_index)
-      return false;
-  }
-  // The time of the event shows how much the restore has rolled back.
-  if (at.clock.awaits_majority() || at.clock.awaits_operator())
-    return false;
-  const auto now = at.clock.steady();
-  if (!waiting_since_ || (!replica.leads_surely && !check_ready(at)))
-    waiting_since_ = now;
-  // A follower proposes after the delay as well, because the leader may be a node that has joined since the restore.
-  if ((replica.leads_surely && !has_proposed_) || value(now) - value(*waiting_since_) >= retry_ms) {
-    caf::anon_send(caf::actor_cast<replica_actor>(at.child("replica")),
-                   propose_entry{share(security_events_entry({&event_, 1})), true});
-    has_proposed_ = true;
-    waiting_since_ = now;
-  }
-  return false;
 }
 
 } // namespace signet

@@ -237,6 +237,9 @@ void add_storage(page& out, const admin::node_status& status) {
   out.add("signet_backup_overdue_seconds",
           "On the leader, time since a scheduled backup became due; 0 once it is stored", gauge,
           status.backup_overdue_s);
+  out.add("signet_backup_safe_age_seconds",
+          "On the leader, age of the newest state that backup.location can restore; 0 if it has the whole log", gauge,
+          status.backup_safe_age_s);
   out.add("signet_recovery_record_overdue_seconds", "On the leader, time for which it has been trying to update the recovery record", gauge,
           status.recovery_record_overdue_s);
   out.add("signet_backup_verification_failed", "On the leader, 1 if the newest backup could not be read back", gauge,

@@ -18,6 +18,7 @@
 #include "actors/supervision/supervisor.hpp"
 #include "storage/lmdb/damage.hpp"
 #include "storage/replica/disk_reserve.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/seals/sealing.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/read.hpp"
@@ -59,6 +60,7 @@ admin::node_status readiness_inputs(const running_node& at) {
   for (const auto& [url, port] : at.listeners.listening())
     out.listening.push_back(url);
   out.replica.values = query_replica(at);
+  out.on_hold = at.restored.is_closed() && storage::is_on_hold(at.store.read());
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include "actors/admin/invocations_route.hpp"
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/node_status.hpp"
+#include "actors/admin/restore_route.hpp"
 #include "actors/admin/retention_route.hpp"
 #include "actors/admin/roster_route.hpp"
 #include "actors/admin/watch_desk.hpp"
@@ -17,6 +18,7 @@
 #include "messages/admin/cluster.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/files.hpp"
+#include "messages/admin/restore.hpp"
 #include "messages/admin/roster.hpp"
 #include "messages/admin/watchers.hpp"
 #include "messages/security_events.hpp"
@@ -138,6 +140,7 @@ std::vector<route_row> route_table() {
       {{post, admin::files::path, socket_only, worker, json_type}, if_serving<handle_files>},
       {{post, admin::invocations::path, with_link, worker, json_type}, if_serving<handle_invocations>},
       {{post, admin::invocations::make_console_link.path, socket_only, worker, json_type}, handle_console_link},
+      {{post, admin::restore::path, socket_only, worker, json_type}, handle_restore},
       {{post, admin::retention::path, socket_only, worker, json_type}, if_serving<handle_retention>},
       {{post, admin::roster::path, socket_only, worker, json_type}, if_serving<handle_roster>},
       {{post, admin::settings::path, socket_only, worker, json_type}, handle_settings},

@@ -18,7 +18,8 @@ bool advises_takeover(const std::optional<admin::problem>& problem) {
 
 } // namespace
 
-void scheduled_command::start(std::vector<std::string> words, const node_settings& settings, steady_ms now) {
+void scheduled_command::start(std::vector<std::string> words, const node_settings& settings, steady_ms now,
+                              const std::map<std::string, std::string>& more_variables) {
   if (trying_since_.load() == steady_ms{})
     trying_since_ = now;
   words.insert(words.begin(), "signet");
@@ -27,7 +28,9 @@ void scheduled_command::start(std::vector<std::string> words, const node_setting
     words.push_back("--passphrase-file=" + settings.backup.passphrase_file);
   if (!settings.storage.key_file.empty())
     words.push_back("--key-file=" + settings.storage.key_file);
-  if (const auto started = child_.start("/proc/self/exe", std::move(words), bucket_variables(settings.s3)); !started)
+  auto variables = bucket_variables(settings.s3);
+  variables.insert_range(more_variables);
+  if (const auto started = child_.start("/proc/self/exe", std::move(words), variables); !started)
     take_failure(started.error().context, settings.backup, now);
 }
 

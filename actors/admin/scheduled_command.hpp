@@ -23,7 +23,8 @@ public:
   bool is_due(steady_ms now) const { return !is_running() && now >= due_; }
   void schedule(steady_ms now, std::int64_t in_s) { due_ = now + static_cast<std::uint64_t>(in_s) * 1'000; }
   /// It adds --json and the options for the keys.
-  void start(std::vector<std::string> words, const node_settings& settings, steady_ms now);
+  void start(std::vector<std::string> words, const node_settings& settings, steady_ms now,
+             const std::map<std::string, std::string>& more_variables = {});
   /// Returns the output once the command has succeeded, and otherwise null. After a failure it schedules the next
   /// attempt.
   nlohmann::json poll(const backup_settings& settings, steady_ms now);

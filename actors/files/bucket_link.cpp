@@ -3,6 +3,7 @@
 #include "storage/backup/bucket_claim.hpp"
 #include "storage/file_bucket/access_note.hpp"
 #include "storage/file_bucket/placement.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/level.hpp"
 
 #include <spdlog/spdlog.h>
@@ -46,7 +47,8 @@ void bucket_link::step() {
   }
   if (awaits_setting_)
     change_setting({.what = file_bucket_change::kind::configured, .location = configured_});
-  if (is_active_ && !is_probing_ && std::max(probe_at_, distrusted_until_) <= now())
+  if (is_active_ && !is_probing_ && std::max(probe_at_, distrusted_until_) <= now() &&
+      !storage::is_on_hold(ports_.disk.read()))
     probe();
 }
 

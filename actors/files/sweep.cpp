@@ -3,6 +3,8 @@
 #include "storage/file_bucket/placement.hpp"
 #include "storage/files/inventory.hpp"
 #include "storage/lmdb/store_files.hpp"
+#include "storage/metadata/rows.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/files.hpp"
 
 namespace signet {
@@ -54,6 +56,7 @@ bool file_sweep::is_here(const storage::file_row& row) {
 void file_sweep::look_at_rows() {
   const auto& ports = service_.ports();
   const auto rows = storage::read_files(ports.disk.read(), row_, swept_at_once);
+  const bool is_on_hold = storage::is_on_hold(ports.disk.read());
   for (const auto& row : rows) {
     ++so_far_.files;
     so_far_.size_bytes += row.name.size_bytes;
@@ -63,7 +66,8 @@ void file_sweep::look_at_rows() {
         wanted_.insert(row.name.id());
     }
     const file_change drop{file_change::kind::dropped, row.name};
-    if (value(row.until) != 0 && storage::validate_file_change(ports.disk.read(), ports.clock.wall(), drop) == ec::ok)
+    if (!is_on_hold && value(row.until) != 0 &&
+        storage::validate_file_change(ports.disk.read(), ports.clock.wall(), drop) == ec::ok)
       ports.propose(file_changed_entry(drop), true, [](ec) {});
   }
   row_ = rows.size() == swept_at_once ? std::optional{rows.back().name.id()} : std::nullopt;
@@ -102,12 +106,16 @@ void file_sweep::look_at_directory() {
       cache_.discover(*row, name_->path());
     if (!id || row)
       continue;
-    const auto known_up_to = has_caught_up_ ? log_index{UINT64_MAX} : applied;
+    // On hold, the files that are newer than the backup stay, for a restore from a later one.
+    const bool is_on_hold = storage::is_on_hold(ports.disk.read());
+    const auto known_up_to = is_on_hold       ? storage::find_restored(ports.disk.read()).value()
+                             : has_caught_up_ ? log_index{UINT64_MAX}
+                                              : applied;
     if (storage::file_store::shred(name_->path(), known_up_to)) {
       service_.forget(*id);
       cache_.forget(*id);
       opened_.erase(*id);
-    } else if (!has_caught_up_) {
+    } else if (!has_caught_up_ && !is_on_hold) {
       catch_up(*id);
     }
   }

@@ -3,6 +3,7 @@
 #include "actors/supervision/guard.hpp"
 #include "messages/util/test_values.hpp"
 #include "storage/lmdb/damage.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/retention/steps.hpp"
 #include "storage/views/pending_erasures.hpp"
 
@@ -38,8 +39,19 @@ void propose_deletion(reaper_self self, bytes entry, const std::function<void(bo
 }
 
 void rest(reaper_self self, bool has_more) {
-  self->delayed_send(self, has_more || self->state.services.restored->is_closed() ? rest_between_steps : idle_rest,
-                     tick_atom_v);
+  const auto& gate = *self->state.services.restored;
+  const bool is_restoring = gate.is_closed() && !gate.awaits_operator();
+  self->delayed_send(self, has_more || is_restoring ? rest_between_steps : idle_rest, tick_atom_v);
+}
+
+void propose_for_gate(reaper_self self, bytes entry) {
+  self->request(self->state.services.replica, 10s, propose_entry{share(std::move(entry)), true, true})
+      .then(
+          [=](const entry_result& applied) {
+            self->state.services.restored->take_result(applied.code);
+            rest(self, true);
+          },
+          [=](const caf::error&) { rest(self, false); });
 }
 
 void with_store(reaper_self self, const std::function<void(const storage::read_txn&)>& work) {
@@ -55,7 +67,8 @@ void step_if_due(reaper_self self, const storage::read_txn& txn, bool searches_o
   const auto& services = self->state.services;
   static const std::uint64_t usual_ms = test_value("SIGNET_TEST_RETENTION_STEP_MS", gathered_ms);
   const auto gathered = services.restored->is_closed() ? 1 : usual_ms;
-  const wall_ms until{value(services.clock->sure()) / gathered * gathered};
+  const auto until =
+      storage::is_on_hold(txn) ? before_any_expiry : wall_ms{value(services.clock->sure()) / gathered * gathered};
   if (self->state.now.surely && !searches_on && storage::is_step_due(txn, until))
     return propose_step(self, until, false);
   rest(self, searches_on);
@@ -67,14 +80,10 @@ void look_for_work(reaper_self self, const storage::read_txn& txn) {
   if (const auto who = self->state.now.surely ? storage::find_due_erasure(txn, now) : std::nullopt)
     return propose_deletion(self, retention_entry({.what = retention_command::kind::person, .who = *who, .until = now}),
                             [self](bool is_applied) { rest(self, is_applied); });
-  if (auto erasures = services.restored->is_closed()
-                          ? services.restored->step(txn, *services.clock, self->state.now.majority)
-                          : std::nullopt)
-    return propose_deletion(self, std::move(*erasures), [self](bool is_applied) {
-      if (is_applied)
-        self->state.services.restored->applied();
-      rest(self, is_applied);
-    });
+  if (auto entry = services.restored->is_closed()
+                       ? services.restored->step(txn, *services.clock, self->state.now.majority)
+                       : std::nullopt)
+    return propose_for_gate(self, std::move(*entry));
   const auto found = self->state.now.surely ? self->state.copies.step(txn) : std::nullopt;
   if (!found)
     return step_if_due(self, txn, self->state.now.surely && !self->state.copies.is_at_end());

@@ -23,7 +23,7 @@ admin::gateway_status gateway_requests::find_status(const storage::read_txn& txn
   return {.error = std::string{is_too_old ? name(ec::wrong_format) : ""},
           .index = value(storage::read_applied(txn).index),
           .restored_ms = value(storage::last_restore_time(txn, {})),
-          .has_quorum = !services_.counts->is_stale && !storage::is_restore_unrecorded(txn),
+          .has_quorum = !services_.counts->is_stale,
           .number = lease.number,
           .epoch = lease.epoch,
           .sequence = lease.sequence,

@@ -156,11 +156,13 @@ struct node_status {
   counters pushes{};              ///< the Web Push requests of this process, by result
   std::uint64_t recovery_record_overdue_s{};
   bool backup_verification_failed{};
+  std::uint64_t backup_safe_age_s{}; ///< on the leader: since when backup.location has lacked a part of the log
+  bool on_hold{};
   SIGNET_JSON_FIELDS(node, zone, version, cluster, node_key, time_ms, encrypted, stopping, joining, ready, listening,
                      restore_waits_for, problems, replica, cluster_members, services, links, connections, certificate,
                      clock, process, supervision, bots, rows, security_events, seals, backup, backup_overdue_s, store,
                      retention, long_readers, damage, healed, looked_through, pushes, recovery_record_overdue_s,
-                     backup_verification_failed)
+                     backup_verification_failed, backup_safe_age_s, on_hold)
 };
 
 inline constexpr std::string_view status_path = "/status";

@@ -44,10 +44,6 @@ snapshot_mark snapshot_until(const read_txn& txn, log_index end) {
 /// The node had agreed to it before it was asked to wait.
 struct snapshot_advanced {};
 
-log_index redacted_by(const log_record& record) {
-  return record.type == 1 ? trailer_of(record.payload).value_or(redaction_trailer{}).by : log_index{};
-}
-
 /// Reads as many records after `behind` as fit. Advances `behind`, and raises `needed` to the newest entry that has
 /// redacted any of them.
 bytes read_part(const read_txn& txn, event_log::head& behind, log_index end, log_index& needed) {

@@ -40,9 +40,10 @@ struct backup_options {
   std::function<result<log_index>()> ask_commit_index = {};
   std::optional<wall_ms> time = {};  ///< by which the backup expires; nothing: that of the system clock
   bool has_cluster_secret = false;   ///< among `keys`
+  bool has_node_keys = true;         ///< likewise
   bool ignores_tail = false;         ///< for a stopped store whose tail file is lost
 
-  backup_scope scope() const { return {with_files, keys != nullptr, has_cluster_secret}; }
+  backup_scope scope() const { return {with_files, keys != nullptr && has_node_keys, has_cluster_secret}; }
 };
 /// That of the options, or their file.
 result<std::unique_ptr<backup_sink>> open_sink(const backup_options& options);
@@ -53,6 +54,9 @@ result<backup_manifest> take_backup(const backup_options& options);
 /// Of the store as it is now, without parts. not_found, wrong_format.
 result<backup_manifest> begin_manifest(const read_txn& txn, const backup_options& options);
 
+class log_continuation;
+struct erasure_list;
+
 struct restore_options {
   std::filesystem::path data;   ///< exists; holds nothing but folders `keys` and `files`, or what a restore has left that broke off
   std::string node;             ///< whose store it shall be; empty: that of the only member
@@ -62,6 +66,8 @@ struct restore_options {
   backup_progress progress;
   bool with_files = true;
   const backup_reader* more_files = nullptr;  ///< an earlier backup, for the files that this one lacks
+  const log_continuation* later = nullptr;    ///< what is applied after the backup
+  std::optional<wall_ms> until{};             ///< the restore fails if its log has a later entry
 };
 
 /// begin() refuses what cannot be right, rebuild() makes the store under DATA/restoring and checks it, publish() gives it its name. A
@@ -85,15 +91,17 @@ public:
   struct loose_ends {
     std::vector<file_row> missing_files;
     std::size_t erasures = 0;  ///< that the node will apply before it serves
+    std::size_t revocations = 0;  ///< likewise
   };
   /// After rebuild(), once the keys are in place: writes and checks the files, and leaves the restore note (restore_note.hpp).
-  result<loose_ends> complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now);
+  result<loose_ends> complete(const std::shared_ptr<const data_key>& encrypted_by, erasure_list erased, wall_ms now);
   /// Durable when it returns.
   status publish();
 
 private:
   restoration(const backup_reader& from, restore_options options) : from_{&from}, options_{std::move(options)} {}
   result<std::uint64_t> replay(environment& into);
+  const backup_manifest& end() const;
 
   const backup_reader* from_;
   restore_options options_;

@@ -1,5 +1,6 @@
 #include "storage/backup/backup_archive.hpp"
 
+#include "messages/entries/redaction.hpp"
 #include "messages/envelope/labels.hpp"
 #include "messages/util/json_fields.hpp"
 #include "messages/util/json_input.hpp"
@@ -166,6 +167,10 @@ result<backup_manifest> read_backup_manifest(std::string_view text) {
   } catch (const wrong_field& field) {
     return fail(ec::malformed, std::string("the manifest has a missing or invalid field ") + field.name);
   }
+}
+
+log_index redacted_by(const log_record& record) {
+  return record.type == 1 ? trailer_of(record.payload).value_or(redaction_trailer{}).by : log_index{};
 }
 
 void append_to_log_part(bytes& part, const log_record& record) {

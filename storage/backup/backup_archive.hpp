@@ -67,13 +67,15 @@ struct backup_manifest {
   bool operator==(const backup_manifest&) const = default;
 
   std::uint64_t size_bytes(backup_part_kind kind) const;
-  bool holds_keys() const { return size_bytes(backup_part_kind::keys) > 0; }
+  bool holds_keys() const { return stated_scope ? stated_scope->keys : size_bytes(backup_part_kind::keys) > 0; }  ///< of its node
   backup_scope scope() const { return stated_scope.value_or(backup_scope{size_bytes(backup_part_kind::files) > 0, holds_keys(), holds_keys()}); }
 };
 std::string to_text(const backup_manifest& what);
 /// malformed: names the field. wrong_format: a newer version of the archive or of the store. Fields that are not known are passed over.
 result<backup_manifest> read_backup_manifest(std::string_view text);
 
+/// The newest entry that has redacted this record; 0: none.
+log_index redacted_by(const log_record& record);
 /// The record goes behind `part`.
 void append_to_log_part(bytes& part, const log_record& record);
 /// Calls visit(record) for each, until it says false; then, or when the part ends within a record or holds none: false.

@@ -76,6 +76,19 @@ result<listed_backup> choose_backup(const std::string& location) {
   });
 }
 
+result<listed_backup> choose_backup_before(const std::string& location, wall_ms time) {
+  const auto newest = choose_backup(location);
+  if (!newest || newest->time <= time || newest->url == location)
+    return newest;
+  return list_backups(location).and_then([&](const std::vector<listed_backup>& all) -> result<listed_backup> {
+    for (auto each = all.rbegin(); each != all.rend(); ++each)
+      if (each->is_complete && each->time <= time)
+        return *each;
+    return fail_explained(ec::not_found,
+                          location + " has no complete backup from before that time; signet backups lists them");
+  });
+}
+
 result<backup_reader> open_backup(const listed_backup& backup, const operator_key* with) {
   if (s3::is_location(backup.url)) {
     if (with == nullptr)

@@ -19,6 +19,9 @@ std::string location_of(const listed_backup& backup);
 /// The named backup, or else the newest complete one. not_found. configuration: they are of several clusters.
 result<listed_backup> choose_backup(const std::string& location);
 
+/// The newest complete one that was begun at or before this time.
+result<listed_backup> choose_backup_before(const std::string& location, wall_ms time);
+
 /// `with` may be null for a local file, whose reader then stays locked if it is encrypted.
 result<backup_reader> open_backup(const listed_backup& backup, const operator_key* with);
 /// Among the complete backups of this cluster since `since`, the newest that `with` opens and that has this scope.

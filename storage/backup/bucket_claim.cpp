@@ -4,7 +4,6 @@
 #include "storage/file_bucket/placement.hpp"
 #include "storage/log/event_log.hpp"
 #include "storage/metadata/rows.hpp"
-#include "storage/metadata/running_writer.hpp"
 #include "storage/retention/restores.hpp"
 #include "storage/views/ask_store.hpp"
 #include "storage/views/read.hpp"
@@ -32,19 +31,10 @@ result<s3::claim> claim_of(const read_txn& txn, const std::filesystem::path& dat
   const auto record = applied == log_index{} ? std::nullopt : anchor_hash(txn, applied);
   if (!identity || !record)
     return fail(ec::not_found, data.string() + " contains no store that has ever been started");
-  if (is_restore_unrecorded(txn))
-    return fail(ec::configuration, data.string() + " was restored and has not run since; start the restored cluster, "
-                                                   "and wait until it is ready");
+  if (is_on_hold(txn))
+    return fail(ec::configuration, data.string() + " was restored and is on hold. If it replaces the original cluster, "
+                                                   "start it, and run: signet cluster go-live");
   return s3::claim{claimed_cluster(identity->cluster), read_lineage(txn, identity->cluster), {applied, *record}};
-}
-
-/// A restored node can be ready shortly before it has applied that event.
-void wait_for_restore_event(const std::filesystem::path& data, const std::shared_ptr<const data_key>& encrypted_by) {
-  const auto is_pending = [&] {
-    return ask_store(data, encrypted_by, is_restore_unrecorded).value_or(false) && is_node_running(data);
-  };
-  for (int waits = 0; waits < 50 && is_pending(); ++waits)
-    std::this_thread::sleep_for(std::chrono::milliseconds{100});
 }
 
 } // namespace
@@ -59,7 +49,6 @@ digest read_lineage(const read_txn& txn, const cluster_id& cluster) {
 }
 
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by) {
-  wait_for_restore_event(data, encrypted_by);
   const auto has_record = [=](const s3::log_anchor& anchor) {
     const auto compare = [&](const read_txn& txn) { return holds_anchor(txn, anchor); };
     return ask_store(data, encrypted_by, compare).value_or(false);

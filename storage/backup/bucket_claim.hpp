@@ -15,7 +15,7 @@ digest claimed_cluster(const cluster_id& cluster);
 digest read_lineage(const read_txn& txn, const cluster_id& cluster);
 
 /// This call and the claimant's has_record open the store, so the process must not have it open at those times.
-/// not_found: the store has never run. configuration: it was restored and has not run since.
+/// not_found: the store has never run. configuration: it is on hold.
 result<s3::claimant> claimant_of(const std::filesystem::path& data, std::shared_ptr<const data_key> encrypted_by);
 /// For a running node. `store` outlives the claimant, whose has_record waits up to a second for the log to catch up.
 result<s3::claimant> claimant_of(const environment& store, const std::filesystem::path& data);

@@ -4,17 +4,26 @@
 
 namespace signet::storage {
 
-result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with) {
+bytes encrypt_document(std::string_view kind, bytes_view content, const data_key& key, const std::string& lock) {
   const auto heading = std::string{kind} + "-v1\n";
+  auto out = to_bytes(as_bytes(heading + lock + "\n"));
+  append(out, key.encrypt(as_bytes(heading), content, system_random()));
+  return out;
+}
+
+result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with) {
   const auto key = data_key::generate(system_random());
   return with.lock(key, system_random()).transform([&](const std::string& lock) {
-    auto out = to_bytes(as_bytes(heading + lock + "\n"));
-    append(out, key.encrypt(as_bytes(heading), content, system_random()));
-    return out;
+    return encrypt_document(kind, content, key, lock);
   });
 }
 
 result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document, const operator_key& with,
+                                      const std::string& name) {
+  return decrypt_document(kind, document, std::bind_front(&operator_key::unlock, &with), name);
+}
+
+result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document, const document_unlocker& unlock,
                                       const std::string& name) {
   const auto text = as_text(document);
   const auto any_heading = std::string{kind} + "-v", heading = any_heading + "1\n";
@@ -25,7 +34,7 @@ result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document
   const auto lock_end = text.starts_with(heading) ? text.find('\n', heading.size()) : std::string_view::npos;
   if (lock_end == std::string_view::npos)
     return fail(ec::malformed, name + " is damaged, or is of another kind");
-  const auto key = with.unlock(text.substr(heading.size(), lock_end - heading.size()));
+  const auto key = unlock(text.substr(heading.size(), lock_end - heading.size()));
   if (!key)
     return std::unexpected(key.error());
   auto plain = key->decrypt(as_bytes(heading), as_bytes(text.substr(lock_end + 1)));

@@ -158,10 +158,13 @@ erasure_list export_erasures(const environment& store, log_index after, const er
     add({erasure::kind::person, key.id, {}, 0, out.time});
     return true;
   });
+  out.revoked = export_revocations(store.read());
   return out;
 }
 
 bool has_erasure(const environment& store, log_index after, log_index end) {
+  if (read_retention(store.read()).newest <= after)
+    return false;
   bool out = false;
   each_kept_record(store, after, end, [&](const read_txn&, const past_record& record) {
     const auto* said = std::get_if<retention_command>(&record.entry.what);
@@ -187,6 +190,12 @@ erasure_list merge_erasure_lists(const cluster_id& cluster, std::vector<erasure_
   for (const auto& list : lists)
     if (list.time == out.time || list.time >= out.since)
       out.since = std::min(out.since, list.since);
+  std::ranges::stable_sort(lists, std::greater{}, [](const erasure_list& each) { return each.revoked.time; });
+  for (const auto& list : lists)
+    if (&list == &lists.front())
+      out.revoked = list.revoked;
+    else
+      merge_older_revocations(out.revoked, list.revoked);
   return out;
 }
 
@@ -264,6 +273,8 @@ nlohmann::json to_json(const erasure_list& what) {
   for (const auto& each : what.rollbacks)
     out["rollbacks"].push_back({{"since_ms", value(each.last_before)}, {"time_ms", value(each.first_after)}});
   out["checksum"] = to_hex(lmdb::check_of(erasure_list_format, {}, as_bytes(out.dump())));
+  if (what.revoked.time != wall_ms{})
+    out["revocations"] = to_json(what.revoked);
   return out;
 }
 
@@ -284,7 +295,12 @@ result<erasure_list> read_erasure_list(std::string_view text) try {
     out.rollbacks.push_back({wall_ms{number_in(each, "since_ms")}, wall_ms{number_in(each, "time_ms")}});
   if (said.contains("checksum") && said.at("checksum") != to_json(out).at("checksum"))
     return fail(ec::corrupt, "its checksum does not match, so it is damaged or was edited");
-  return out;
+  if (!said.contains("revocations"))
+    return out;
+  return read_revocations(said.at("revocations")).transform([&](revocation_list revoked) {
+    out.revoked = std::move(revoked);
+    return std::move(out);
+  });
 } catch (const nlohmann::json::exception&) {
   return fail(ec::malformed, "a field is missing or has the wrong type");
 } catch (const std::invalid_argument& why) {

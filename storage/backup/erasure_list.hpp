@@ -5,14 +5,14 @@
 //   {"format": "signet-erasures-1", "cluster": HEX, "since_ms": N, "time_ms": N,
 //    "erasures": [{"what": "person" | "inbox" | "message", "who": HEX, "time_ms": N, "place": N, "link": HEX,
 //                  "since_ms": N}],
-//    "rollbacks": [{"since_ms": N, "time_ms": N}], "checksum": HEX}
+//    "rollbacks": [{"since_ms": N, "time_ms": N}], "checksum": HEX, "revocations": {see revocations.hpp}}
 //
-// "rollbacks" is absent unless the cluster was restored. The list names identities and links, and no contents.
-// "checksum" is that of a row (storage/README.md) with the format as table name, an empty key, and as value the other
-// fields in compact JSON with sorted keys. An operator may remove it to apply a damaged or edited list.
+// "rollbacks" is absent unless the cluster was restored. The list names identities and links, and holds no messages.
+// "checksum" is that of a row (storage/README.md) with the format as table name, an empty key, and as value the fields
+// before it in compact JSON with sorted keys. An operator may remove it to apply a damaged or edited list.
 
 #include "messages/entries/deletions.hpp"
-#include "storage/lmdb/environment.hpp"
+#include "storage/backup/revocations.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -30,6 +30,7 @@ struct erasure_list {
   wall_ms time{};  ///< later erasures are missing
   std::vector<erasure> erasures{};
   std::vector<rollback> rollbacks{};
+  revocation_list revoked{};
 };
 
 /// If a restore has rolled back the last entry of a backup, its messages may have been resent under other links, and

@@ -1,5 +1,6 @@
 #include "storage/backup/file_upkeep.hpp"
 
+#include "storage/backup/log_continuation.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/views/files.hpp"
 #include "storage/views/read.hpp"
@@ -15,24 +16,27 @@ struct packed_chunk {
   bytes_view blocks;
 };
 
-status each_packed_chunk(const backup_reader& from, const std::function<status(const packed_chunk&)>& visit) {
+status each_packed_chunk(bytes_view part, const std::function<status(const packed_chunk&)>& visit) {
   constexpr std::size_t head_bytes = 4 + file_row_bytes + 4;
-  for (std::size_t number = 0; number < from.manifest().parts.size(); ++number) {
-    const auto part = from.manifest().parts[number].kind == backup_part_kind::files ? from.read(number) : bytes{};
-    if (!part)
-      return std::unexpected(part.error());
-    for (bytes_view rest = *part; !rest.empty();) {
-      const bool fits = rest.size() >= head_bytes && rest.size() - head_bytes >= read_u32(rest.data());
-      const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
-      if (!row)
-        return fail(ec::corrupt, "part " + std::to_string(number + 1) + " of the backup holds no files");
-      const packed_chunk piece{row->name, read_u32(&rest[head_bytes - 4]),
-                               rest.subspan(head_bytes, read_u32(rest.data()))};
-      if (auto taken = visit(piece); !taken)
-        return taken;
-      rest = rest.subspan(head_bytes + piece.blocks.size());
-    }
+  for (auto rest = part; !rest.empty();) {
+    const bool fits = rest.size() >= head_bytes && rest.size() - head_bytes >= read_u32(rest.data());
+    const auto row = fits ? file_row::decode(rest.subspan(4, file_row_bytes)) : std::nullopt;
+    if (!row)
+      return fail(ec::corrupt, "a part of the backup holds no files");
+    const packed_chunk piece{row->name, read_u32(&rest[head_bytes - 4]),
+                             rest.subspan(head_bytes, read_u32(rest.data()))};
+    if (auto taken = visit(piece); !taken)
+      return taken;
+    rest = rest.subspan(head_bytes + piece.blocks.size());
   }
+  return {};
+}
+
+status each_files_part(const backup_reader& from, const std::function<status(bytes_view)>& visit) {
+  for (std::size_t number = 0; number < from.manifest().parts.size(); ++number)
+    if (from.manifest().parts[number].kind == backup_part_kind::files)
+      if (auto taken = from.read(number).and_then([&](const bytes& part) { return visit(part); }); !taken)
+        return taken;
   return {};
 }
 
@@ -89,14 +93,15 @@ result<std::vector<file_row>> pack_files(std::span<const file_row> rows, file_so
   return good.transform([&] { return std::move(missing); });
 }
 
-result<std::vector<file_row>> restore_files(const backup_reader& from, const environment& restored, file_store& into) {
+result<std::vector<file_row>> restore_files(const backup_reader& from, const log_continuation* later,
+                                            const environment& restored, file_store& into) {
   each_stored_file(restored, [&](const file_row& row) {
     if (into.has(row.name.id()) && !check_copy(into, row))
       stored_file{into, row}.distrust();
     return true;
   });
   std::optional<stored_file> file;
-  const auto written = each_packed_chunk(from, [&](const packed_chunk& piece) -> status {
+  const auto write_piece = [&](const packed_chunk& piece) -> status {
     if (!file || file->name() != piece.name) {
       const auto row = find_file(restored.read(), piece.name.id());
       if (!row)
@@ -106,8 +111,11 @@ result<std::vector<file_row>> restore_files(const backup_reader& from, const env
     if (piece.first > file->held())
       return fail(ec::corrupt, "the backup lacks a part of file " + piece.name.id().hex());
     return file->add(piece.first, piece.blocks);
-  });
-  return written.transform([&] { return find_missing_files(restored, into); });
+  };
+  const auto write_part = [&](bytes_view part) { return each_packed_chunk(part, write_piece); };
+  return each_files_part(from, write_part)
+      .and_then([&] { return later != nullptr ? later->read_files(write_part) : status{}; })
+      .transform([&] { return find_missing_files(restored, into); });
 }
 
 std::vector<file_row> find_missing_files(const environment& store, file_store& files) {

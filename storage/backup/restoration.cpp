@@ -6,6 +6,7 @@
 #include "storage/metadata/rows.hpp"
 #include "storage/backup/backup.hpp"
 #include "storage/backup/file_upkeep.hpp"
+#include "storage/backup/log_continuation.hpp"
 #include "storage/verification/log_replay.hpp"
 #include "storage/backup/restore_note.hpp"
 #include "storage/views/read.hpp"
@@ -61,7 +62,7 @@ result<restoration> restoration::begin(const backup_reader& from, restore_option
   if (from.manifest().size_bytes(backup_part_kind::tree) > 0)
     return fail(ec::configuration, "this file was written by signet archive and cannot be restored; specify a file written by signet "
                                    "backup");
-  auto node = choose_member(from.manifest().members, options.node);
+  auto node = choose_member((options.later ? options.later->end() : from.manifest()).members, options.node);
   if (!node)
     return std::unexpected(node.error());
   options.node = std::move(*node);
@@ -84,6 +85,8 @@ result<restoration> restoration::begin(const backup_reader& from, restore_option
   return out;
 }
 
+const backup_manifest& restoration::end() const { return options_.later ? options_.later->end() : from_->manifest(); }
+
 restoration::restoration(restoration&& other) noexcept = default;
 
 restoration::~restoration() {
@@ -103,6 +106,8 @@ result<std::uint64_t> restoration::rebuild(std::shared_ptr<const data_key> encry
   auto map_bytes = options_.map_bytes != 0 ? options_.map_bytes : ample_map_bytes(options_.data);
   for (const auto& part : from_->manifest().parts)
     map_bytes += part.kind == backup_part_kind::files ? 0 : store_bytes_a_byte_max * part.size_bytes;
+  if (options_.later)
+    map_bytes += store_bytes_a_byte_max * options_.later->log_bytes_max();
   auto into = environment::open({.directory = restoring_in(options_.data), .map_bytes = map_bytes, .encrypted_by = std::move(encrypted_by)},
                                 all_tables());
   if (!into)
@@ -142,14 +147,18 @@ result<std::uint64_t> restoration::replay(environment& into) {
     head = {index, record.term, record_hash(index, record)};
     std::erase_if(heads, [&](const auto& known) { return known.index == index && known.hash == head.hash; });
   };
+  const auto check_state = [&](const log_replay& store, const backup_manifest& said) {
+    if (store.state_hash() != said.state_hash || members != raft::encode(said.members))
+      refuse(head.index, "produces a state that differs from the node's");
+  };
   bool begun = false;
   const auto take = [&](log_replay& store, const log_record& record) {
     if (!std::exchange(begun, true) && !store.begin(manifest.base_snapshot))
       refuse(head.index, "is not the snapshot that the manifest names");
     check(next(head.index), record);
     store.take(head.index, record);
-    if (head.index == manifest.applied && (store.state_hash() != manifest.state_hash || members != raft::encode(manifest.members)))
-      refuse(head.index, "produces a state that differs from the node's");
+    if (head.index == manifest.applied)
+      check_state(store, manifest);
     return true;
   };
 
@@ -168,16 +177,29 @@ result<std::uint64_t> restoration::replay(environment& into) {
                                        : !read_log_part(*content, [&](const log_record& record) { return take(store, record); }))
       return fail(ec::corrupt, "after log record " + to_string(head.index) + " there is no record");
     if (options_.progress)
-      options_.progress(value(head.index), value(manifest.index));
+      options_.progress(value(head.index), value(end().index));
+  }
+  if (options_.later) {
+    const auto continued = options_.later->read_log({[&](const log_record& record) { take(store, record); },
+                                                     [&](const backup_manifest& said) {
+                                                       check_state(store, said);
+                                                       if (options_.progress)
+                                                         options_.progress(value(head.index), value(end().index));
+                                                     },
+                                                     std::bind_front(&log_replay::take_deleted_hashes, &store)});
+    if (!continued)
+      return std::unexpected(continued.error());
   }
   store.finish();
 
   auto txn = into.write();
-  if (head.index != manifest.index || head.hash != manifest.head || head.term != manifest.term)
+  if (head.index != end().index || head.hash != end().head || head.term != end().term)
     return fail(ec::corrupt, "the log ends at " + to_string(head.index) + ":" + head.hash.hex() + " in term " + to_string(head.term) +
-                               ", and the manifest says " + to_string(manifest.index) + ":" + manifest.head.hex() + " in term " +
-                               to_string(manifest.term));
-  if (!begun || read_pruning(txn).base_snapshot != manifest.base_snapshot)
+                               ", and the manifest says " + to_string(end().index) + ":" + end().head.hex() + " in term " +
+                               to_string(end().term));
+  if (options_.until && read_applied(txn).last_time > *options_.until)
+    return fail(ec::configuration, "this backup has entries from after the time of --until; name an older one, which signet backups lists");
+  if (!begun || (end().index == manifest.index && read_pruning(txn).base_snapshot != manifest.base_snapshot))
     return fail(ec::corrupt, "the log and the manifest name different snapshots");
   if (!heads.empty())
     return fail(ec::corrupt, "the head " + to_string(heads.front().index) + ":" + heads.front().hash.hex() +
@@ -210,7 +232,7 @@ status restoration::check_node_key(const public_key& node_key, const std::shared
   };
   if (is_key_of(node()))
     return {};
-  for (const auto& each : from_->manifest().members)
+  for (const auto& each : end().members)
     if (is_key_of(each.address))
       return fail(ec::configuration, (options_.data / "keys").string() + " holds the keys of node " + each.address + ", not " + node() +
                                        ". Replace them with the saved keys of node " + node() + ", or give --name " + each.address);
@@ -219,18 +241,19 @@ status restoration::check_node_key(const public_key& node_key, const std::shared
   return std::unexpected(failure.why());
 }
 
-result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, std::vector<erasure> erasures, wall_ms now) try {
+result<restoration::loose_ends> restoration::complete(const std::shared_ptr<const data_key>& encrypted_by, erasure_list erased, wall_ms now) try {
   const auto store = environment::open({.directory = restoring_in(options_.data), .read_only = true, .encrypted_by = encrypted_by}, all_tables());
   if (!store)
     return std::unexpected(store.error());
   file_store files{options_.data, encrypted_by};
-  auto missing = options_.with_files ? restore_files(*from_, **store, files) : find_missing_files(**store, files);
+  auto missing = options_.with_files ? restore_files(*from_, options_.later, **store, files) : find_missing_files(**store, files);
   if (missing && !missing->empty() && options_.more_files != nullptr)
-    missing = restore_files(*options_.more_files, **store, files);
+    missing = restore_files(*options_.more_files, nullptr, **store, files);
   if (!missing)
     return std::unexpected(missing.error());
-  const erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erasures))};
-  return write_restore_note(options_.data, note).transform([&] { return loose_ends{std::move(*missing), note.erasures.size()}; });
+  erasure_list note{from_->manifest().cluster, {}, now, find_unapplied(**store, std::move(erased.erasures))};
+  note.revoked = find_unapplied((*store)->read(), std::move(erased.revoked));
+  return write_restore_note(options_.data, note).transform([&] { return loose_ends{std::move(*missing), note.erasures.size(), note.revoked.all.size()}; });
 } catch (const storage_failure& failure) {
   return std::unexpected(failure.why());
 }

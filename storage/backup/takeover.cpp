@@ -28,7 +28,7 @@ result<std::int64_t> seconds_since_last_write(s3::client& bucket) {
   wall_ms newest{};
   for (const auto& directory :
        {std::string{s3::owner_directory}, std::string{heads_directory}, std::string{marker_directory},
-        directory_of(bucket_series::backups), directory_of(bucket_series::archives)}) {
+        directory_of(bucket_series::backups), directory_of(bucket_series::archives), std::string{"log/"}}) {
     const auto listed = bucket.list(directory);
     if (!listed)
       return std::unexpected(listed.error());
@@ -56,6 +56,14 @@ status check_owner_is_idle(s3::client& bucket, const s3::claimant& who) {
 }
 
 } // namespace
+
+result<std::optional<std::int64_t>> find_owner_idle_s(s3::client& bucket) {
+  return s3::read_owner(bucket).and_then([&](const auto& owner) -> result<std::optional<std::int64_t>> {
+    if (!owner)
+      return std::nullopt;
+    return seconds_since_last_write(bucket);
+  });
+}
 
 result<takeover_result> take_over_prefix(s3::client& bucket, const s3::claimant& who, const logged_claim& logged,
                                          bool is_confirmed) {

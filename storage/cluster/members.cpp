@@ -71,7 +71,8 @@ void replicator::state::change_members(steady_ms now, replicator_turn& out) {
       for (const auto& [node, each] : known.all())
         if (each.linked && each.position && each.position->joining)
           blank.push_back(node);
-      changes.look_for_work(blank, view, now);
+      if ((!blank.empty() || !view.orders.empty()) && !is_on_hold())
+        changes.look_for_work(blank, view, now);
     }
     done = changes.step(view, now);
   } else {
@@ -118,6 +119,8 @@ result<std::uint64_t> replicator::order(const member_order& what, steady_ms now)
   auto& s = *state_;
   if (!s.leads() || (!s.store->consensus().leads_surely() && !SIGNET_BUG("CHANGE_EARLY")))
     return fail(ec::not_leader, "only the leader can change the membership");
+  if (s.is_on_hold())
+    return fail(ec::configuration, "the cluster is on hold after a restore; change its nodes after: signet cluster go-live");
   return s.changes.begin(what, s.leader_view(now), now);
 }
 

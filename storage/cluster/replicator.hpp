@@ -40,6 +40,8 @@ struct replicator_options {
   file_guard files{};
   /// Whether a client is connected to this node. Otherwise it need not hear of each commit at once.
   std::function<bool()> has_clients = [] { return true; };
+  /// While it is true, the membership does not change: a node with an empty store would not know of the hold.
+  std::function<bool(const read_txn&)> is_on_hold = [](const read_txn&) { return false; };
   /// A member that lacks more entries gets the log in ranges. Above what a healthy member lacks under load.
   std::uint64_t ship_above_entries = 8'192;
   /// The highest level of a log that this node reads; lower only in tests, where it stands for an older release.

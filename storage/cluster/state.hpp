@@ -88,6 +88,7 @@ struct replicator::state {
 
   // -- what it knows -------------------------------------------------------------------------------------------------
   bool leads() const { return !store->joining() && store->consensus().role() == raft::role::leader; }
+  bool is_on_hold() const { return options.is_on_hold(store->store().read()); }
   raft::server_id self() const { return store->joining() ? raft::server_id{} : store->picture().self; }
   std::optional<std::string> leader_name() const;
   proposal_desk::destination destination() const;

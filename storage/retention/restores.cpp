@@ -10,15 +10,6 @@
 namespace signet::storage {
 namespace {
 
-std::optional<wall_ms> time_of_restored_backup(const read_txn& txn) {
-  // Raft's own records have no time.
-  for (auto index = find_restored(txn).value_or(log_index{}); value(index) > 0 && !is_pruned(txn, index);
-       index = log_index{value(index) - 1})
-    if (const auto time = read_past(txn, index).entry.time; time != wall_ms{})
-      return time;
-  return std::nullopt;
-}
-
 /// The object of a restore event is the log index of the one before it, which is the only event of its entry.
 std::optional<event_found> find_previous_restore(const read_txn& txn, const event_found& restore) {
   if (restore.event.object.size() != sizeof(log_index))
@@ -33,7 +24,7 @@ wall_ms last_rollback_longer_than(const read_txn& txn, std::uint64_t period_ms, 
   const auto is_longer = [&](std::optional<wall_ms> backup, wall_ms restore) {
     return backup && value(restore) > value(*backup) + period_ms;
   };
-  if (is_restore_unrecorded(txn) && is_longer(time_of_restored_backup(txn), now))
+  if (is_on_hold(txn) && is_longer(time_of_restored_backup(txn), now))
     return now;
   for (auto each = find_newest_event(txn, security_kind::restore); each; each = find_previous_restore(txn, *each))
     if (const auto time = std::min(each->event.time, now); is_longer(backup_time_in(each->event.detail), time))
@@ -43,7 +34,16 @@ wall_ms last_rollback_longer_than(const read_txn& txn, std::uint64_t period_ms, 
 
 } // namespace
 
-bool is_restore_unrecorded(const read_txn& txn) {
+std::optional<wall_ms> time_of_restored_backup(const read_txn& txn) {
+  // Raft's own records have no time.
+  for (auto index = find_restored(txn).value_or(log_index{}); value(index) > 0 && !is_pruned(txn, index);
+       index = log_index{value(index) - 1})
+    if (const auto time = read_past(txn, index).entry.time; time != wall_ms{})
+      return time;
+  return std::nullopt;
+}
+
+bool is_on_hold(const read_txn& txn) {
   const auto restored = find_restored(txn);
   const auto event = restored ? find_newest_event(txn, security_kind::restore) : std::nullopt;
   return restored && (!event || event->key.index <= *restored);
@@ -66,7 +66,7 @@ std::optional<wall_ms> backup_time_in(std::string_view detail) {
 }
 
 wall_ms last_restore_time(const read_txn& txn, wall_ms now) {
-  if (is_restore_unrecorded(txn))
+  if (is_on_hold(txn))
     return now;
   const auto newest = find_newest_event(txn, security_kind::restore);
   return newest ? newest->event.time : wall_ms{};
@@ -83,7 +83,7 @@ wall_ms expiry_after_restores(const read_txn& txn, wall_ms expiry, std::uint64_t
     wall_ms time;
   };
   std::vector<restore> restores;
-  if (is_restore_unrecorded(txn))
+  if (is_on_hold(txn))
     restores.push_back({time_of_restored_backup(txn), now});
   for (auto each = find_newest_event(txn, security_kind::restore); each; each = find_previous_restore(txn, *each))
     restores.push_back({backup_time_in(each->event.detail), each->event.time});

@@ -6,9 +6,11 @@
 
 namespace signet::storage {
 
-/// The store was restored from a backup, and its log has no event for that yet.
-bool is_restore_unrecorded(const read_txn& txn);
-/// The event for that restore. Make it before the end of the backup can be pruned.
+/// The store was restored from a backup, and no operator has made its cluster live, which writes the event.
+bool is_on_hold(const read_txn& txn);
+/// The time of the backup's last entry. Nothing is pruned on hold.
+std::optional<wall_ms> time_of_restored_backup(const read_txn& txn);
+/// The event that ends the hold, and starts a new history of the cluster.
 security_event make_restore_event(const read_txn& txn);
 /// The time of the backup's last entry, if the detail of a restore event gives it.
 std::optional<wall_ms> backup_time_in(std::string_view detail);

@@ -9,10 +9,12 @@ constexpr std::size_t key_bytes = 1 + signing_key::seed_size;
 
 } // namespace
 
-result<secret_bytes> gather_keys(const key_folder& keys) {
+result<secret_bytes> gather_keys(const key_folder& keys, bool only_cluster_secret) {
   secret_bytes all{seed_files.size() * key_bytes};
   std::size_t size = 0;
   for (std::size_t which = 0; which < seed_files.size(); ++which) {
+    if (only_cluster_secret && seed_files[which] != "cluster.seed")
+      continue;
     const auto key = keys.load(seed_files[which]);
     if (!key && key.error().code == ec::not_found)
       continue;

@@ -13,7 +13,7 @@ namespace signet {
 inline constexpr std::array<std::string_view, 5> seed_files{"node.seed", "link.seed", "sealing.seed", "cluster.seed", "files.seed"};
 
 /// Those that stand there. not_found: none does. Errors of signing_key::load.
-result<secret_bytes> gather_keys(const key_folder& keys);
+result<secret_bytes> gather_keys(const key_folder& keys, bool only_cluster_secret = false);
 
 /// Saves each where it is missing, node.seed last: where that stands, all do. already_exists: another key stands under its name.
 /// malformed, io.

@@ -103,6 +103,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"storage.key_file", &s.storage.key_file},
     {"backup.location", &s.backup.location},
     {"backup.interval_s", &s.backup.interval_s, 1, 365 * day_s},
+    {"backup.continuous_interval_s", &s.backup.continuous_interval_s, 0, day_s},
     {"backup.passphrase_file", &s.backup.passphrase_file},
     {"backup.with_keys", &s.backup.with_keys},
     {"backup.verify", &s.backup.verify},

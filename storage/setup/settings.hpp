@@ -79,6 +79,7 @@ struct storage_settings {
 struct backup_settings {
   std::string location;                 ///< s3://BUCKET/PREFIX or a directory; empty: none are taken
   std::int64_t interval_s = 86'400;
+  std::int64_t continuous_interval_s = 20;  ///< 0: the log is only in the full backups
   std::string passphrase_file;          ///< empty: storage.key_file
   bool with_keys = false;
   bool verify = false;

@@ -107,6 +107,39 @@ bool lacks_contents(const read_txn& txn) {
   return out;
 }
 
+bytes export_deleted_hashes(const read_txn& txn) {
+  bytes out;
+  const auto cut = read_snapshot_mark(txn).index;
+  txn.scan(table::earlier::ref, {}, [&, rows = txn.rows_so_far()](const row& found) {
+    if (const auto then = version_at(found, cut); then && then->how == form::bare) {
+      append_u16(out, static_cast<std::uint16_t>(found.key.size()));
+      append(out, found.key);
+      append(out, then->whole_hash.view());
+    }
+    txn.forget_rows(rows);
+    return true;
+  });
+  return out;
+}
+
+bool import_deleted_hashes(write_txn& txn, log_index cut, bytes_view hashes) {
+  for (reader in{hashes}; !in.done();) {
+    const auto key = in.raw(in.u16());
+    const auto whole_hash = in.as<digest>();
+    if (!in.good() || key.empty() || key.front() >= all_tables().size())
+      return false;
+    auto all = read_versions(txn, key);
+    const auto then = std::ranges::find_if(all, [&](const row_version& each) { return each.cut >= cut; });
+    if (then == all.end() || (then->how != form::whole && then->how != form::bare))
+      continue;
+    make_bare(all_tables()[key.front()], *then);
+    then->how = form::bare;
+    then->whole_hash = whole_hash;
+    put_versions(txn, key, all);
+  }
+  return true;
+}
+
 void earlier_rows::begin(const read_txn& txn) {
   cut_ = has_pruned(txn) ? read_pruning(txn).cut : log_index{};
   changes_.clear();

@@ -45,6 +45,12 @@ bool came_after(table_ref where, const row& found, log_index cut);
 void put_lacking(write_txn& txn, table_ref where, const row& bare, log_index cut, const digest& whole_hash);
 bool lacks_contents(const read_txn& txn);
 
+/// The snapshot's digest covers the hashes of contents that were deleted after it, which a replay of redacted records
+/// cannot compute. This returns them, as { key size u16 ‖ key in table `earlier` ‖ hash 32 }.
+bytes export_deleted_hashes(const read_txn& txn);
+/// For a store that has replayed the same entries, or the first of them. False: these are no such hashes.
+bool import_deleted_hashes(write_txn& txn, log_index cut, bytes_view hashes);
+
 /// For apply: begin(), note() before each change, finish().
 class earlier_rows {
 public:

@@ -43,6 +43,10 @@ void log_replay::take(log_index index, const log_record& record) {
   written(rewrites ? bytes_per_commit / 64 : record.payload.size());
 }
 
+bool log_replay::take_deleted_hashes(log_index cut, bytes_view hashes) {
+  return import_deleted_hashes(*txn_, cut, hashes);
+}
+
 void log_replay::written(std::size_t size_bytes) {
   bytes_written_ += size_bytes;
   if (++entries_ % entries_per_commit == 0 || bytes_written_ >= bytes_per_commit) {

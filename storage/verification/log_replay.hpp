@@ -23,6 +23,8 @@ public:
   bool begin(const snapshot_mark& mark);
   /// The record behind the one before; the first is that behind the snapshot. Its place in the chain is not looked at.
   void take(log_index index, const log_record& record);
+  /// See import_deleted_hashes().
+  bool take_deleted_hashes(log_index cut, bytes_view hashes);
   /// Of the views after the record taken last.
   digest state_hash() const { return read_applied(*txn_).state_hash; }
   /// Everything is durable when it returns; nothing may be taken then.

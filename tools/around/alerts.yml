@@ -119,6 +119,12 @@ groups:
         annotations:
           summary: "the scheduled backup has not succeeded for six hours"
           next: "signet status on {{ $labels.instance }}"
+      - alert: SignetBackupBehind
+        expr: signet_backup_safe_age_seconds > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "a disaster would now lose more than five minutes of messages"
+          next: "signet status on {{ $labels.instance }}"
       - alert: SignetBackupUnreadable
         expr: signet_backup_verification_failed == 1
         labels: {severity: warning}

@@ -60,6 +60,7 @@ void add_restore_command(CLI::App& app, invocation& call);    // restore
 void add_backups_command(CLI::App& app, invocation& call);    // backups
 void add_bucket_commands(CLI::App& app, invocation& call);    // bucket
 void add_cluster_init_command(CLI::App& cluster, invocation& call);
+void add_go_live_command(CLI::App& cluster, invocation& call);
 void add_invite_command(CLI::App& cluster, invocation& call);
 const CLI::App* add_join_command(CLI::App& node, invocation& call);
 void add_erasures_command(CLI::App& retention, invocation& call);

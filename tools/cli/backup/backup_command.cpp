@@ -12,6 +12,7 @@
 #include "storage/setup/kept_keys.hpp"
 #include "storage/backup/backup.hpp"
 #include "storage/backup/old_backups.hpp"
+#include "storage/backup/segment_writer.hpp"
 #include "storage/views/ask_store.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/backup/backup_expiry.hpp"
@@ -24,6 +25,7 @@
 #include "tools/cli/unlocking.hpp"
 
 #include <algorithm>
+#include <fmt/format.h>
 #include <iostream>
 #include <nlohmann/json.hpp>
 #include <sys/resource.h>
@@ -33,10 +35,12 @@ namespace signet::cli {
 namespace {
 
 namespace fs = std::filesystem;
+using namespace std::string_literals;
 
 struct backup_flags {
-  std::string data = "signet-data", file, passphrase_file, config, record_only;
-  bool with_keys = false, clear = false, without_files = false, without_tail = false;
+  std::string data = "signet-data", file, passphrase_file, config, record_only, log_lock;
+  bool with_keys = false, clear = false, without_files = false, without_tail = false, keys_kept_elsewhere = false;
+  std::optional<std::uint64_t> log_after;
   std::uint64_t unless_newer_than_s = 0;
 };
 
@@ -78,18 +82,11 @@ result<std::optional<operator_key>> choose_lock(const backup_flags& flags, std::
   return with ? result<std::optional<operator_key>>{std::move(*with)} : std::unexpected(with.error());
 }
 
-bool lacks_secret_of_bots(const storage::backup_options& how) {
-  const auto lacks = [&](const storage::read_txn& txn) { return lacks_bot_secret(txn, cluster_secret_in(*how.keys)); };
-  return how.keys != nullptr && storage::ask_store(how.data, how.encrypted_by, lacks).value_or(false);
-}
-
-/// Returns whether the keys in the backup lack the secret. An older backup may then hold its only copy.
-bool check_lack_of_secret(const storage::backup_options& how) {
-  if (!lacks_secret_of_bots(how))
-    return false;
-  std::cerr << "signet: warning: the cluster has bots, but this node lacks their cluster secret (keys/cluster.seed), so no bot can resume "
-               "from this backup. No older backup is deleted, because it may have the secret. See Keys in docs/operate/backup.md\n";
-  return true;
+/// What a restore from this backup could not bring back, because it lacks the cluster secret.
+std::vector<std::string> find_unrestorable(const storage::backup_options& how) {
+  const auto secret = how.keys != nullptr ? cluster_secret_in(*how.keys) : std::nullopt;
+  const auto find = [&](const storage::read_txn& txn) { return list_lost_without(txn, secret, {how.data / "keys", how.encrypted_by}); };
+  return storage::ask_store(how.data, how.encrypted_by, find).value_or(std::vector<std::string>{});
 }
 
 constexpr const char* other_user_advice = "only the owner of the data directory can use its keys; run this command as that user, such as with: "
@@ -98,6 +95,17 @@ constexpr const char* other_user_advice = "only the owner of the data directory 
 bool is_other_user(const std::string& data) {
   struct stat about {};
   return ::stat(data.c_str(), &about) == 0 && about.st_uid != ::geteuid();
+}
+
+int report_unrestorable(const backup_flags& flags, const storage::backup_options& how, const std::vector<std::string>& lost) {
+  if (lost.empty() || flags.keys_kept_elsewhere)
+    return exit_good;
+  const auto remedy = how.locked_with == nullptr ? "Only an encrypted backup holds it, so add --passphrase-file FILE"s
+                      : is_other_user(flags.data) ? "It was not read, because "s + other_user_advice
+                                                  : "This node lacks it, and no older backup was deleted; see Keys in docs/operate/backup.md"s;
+  std::cerr << "signet: the backup was written, but it cannot restore " << harmless(fmt::format("{}", fmt::join(lost, ", ")))
+            << " without the cluster secret. " << remedy << ". If you keep a copy of " << flags.data << "/keys, add --keys-kept-elsewhere\n";
+  return exit_refused;
 }
 
 /// Tells the node that these copies are bad. Returns whether it has other nodes to fetch them from.
@@ -163,7 +171,8 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
     ::unlink(how.file.c_str());
     return report(owned.error(), common);
   }
-  const bool lacks_secret = check_lack_of_secret(how);
+  const auto lost = find_unrestorable(how);
+  const bool lacks_secret = !lost.empty() && how.locked_with != nullptr && !is_other_user(flags.data);  // an older backup may hold its only copy
   if (done->files_missing > 0)
     return report_incomplete(flags, upload ? upload->run().url() : mark_incomplete(flags, how.file), *done, missing, bucket_problem, common);
   record_in_log(flags, *done);
@@ -186,8 +195,10 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
       out["cluster_secret_missing"] = true;
     if (!cleanup_problem.empty())
       out["cleanup_error"] = cleanup_problem;
+    if (!lost.empty())
+      out["cannot_restore"] = lost;
     print(out);
-    return exit_good;
+    return report_unrestorable(flags, how, lost);
   }
   std::cout << paint(colour::green, "backup") << "  " << file << "\n  node " << harmless(done->node) << "  cluster " << done->cluster.hex()
             << "\n  head " << head_text(*done) << "\n  contents as of " << utc_text(value(done->time))
@@ -198,7 +209,7 @@ int take_and_report(const backup_flags& flags, storage::backup_options& how, buc
                                    : "  encrypted: keep its key or passphrase in a separate place for as long as you keep the backup\n");
   if (!done->holds_keys() && flags.config.empty())
     std::cout << "  without keys: keep a copy of " << flags.data << "/keys, too, or take backups with --with-keys\n";
-  return exit_good;
+  return report_unrestorable(flags, how, lost);
 }
 
 bool is_of_present_cluster(const storage::listed_backup& backup, const storage::backup_options& how) {
@@ -245,6 +256,16 @@ int save_recovery_record(const backup_flags& flags, const storage::backup_option
   return saved ? exit_good : report(saved.error(), common);
 }
 
+int upload_log(const backup_flags& flags, const storage::backup_options& how, const common_flags& common) {
+  const auto done = open_owned_location(flags.file, how).and_then([&](const storage::backup_target& to) {
+    return storage::ship_log(flags.file, to, how, {log_index{*flags.log_after}, flags.log_lock});
+  });
+  if (done)
+    print({{"index", value(done->position.index)}, {"lock", done->position.lock}, {"uploaded_bytes", done->uploaded_bytes},
+           {"needs_backup", done->needs_backup}});
+  return done ? exit_good : report(done.error(), common);
+}
+
 int backup(backup_flags flags, const common_flags& common) {
   if (std::error_code absent; flags.record_only == "exists") {
     print({{"exists", fs::exists(flags.file, absent)}});
@@ -279,11 +300,14 @@ int backup(backup_flags flags, const common_flags& common) {
   if (!lock)
     return report(lock.error(), common);
   how.locked_with = *lock ? &**lock : nullptr;
-  const auto keys = flags.with_keys ? gather_keys({how.data / "keys", unlocked->key}) : result<secret_bytes>{secret_bytes{0}};
-  if (!keys)
+  if (flags.log_after)
+    return upload_log(flags, how, common);
+  const auto keys = how.locked_with != nullptr ? gather_keys({how.data / "keys", unlocked->key}, !flags.with_keys) : fail(ec::not_found);
+  if (!keys && flags.with_keys)
     return report(keys.error(), common);
-  how.keys = flags.with_keys ? &*keys : nullptr;
-  how.has_cluster_secret = flags.with_keys && cluster_secret_in(*keys) && !lacks_secret_of_bots(how);
+  how.keys = keys ? &*keys : nullptr;
+  how.has_node_keys = flags.with_keys;
+  how.has_cluster_secret = keys && cluster_secret_in(*keys) && find_unrestorable(how).empty();
   if (!flags.config.empty() || !flags.record_only.empty())
     if (const int code = save_recovery_record(flags, how, common); code != exit_good || !flags.record_only.empty())
       return code;
@@ -310,6 +334,10 @@ void add_backup_commands(CLI::App& app, invocation& call) {
                   "Write an unencrypted backup of an encrypted node, instead of encrypting it with the node's key");
   taken->add_option("--unless-newer-than", flags->unless_newer_than_s)->group("");  // for actors/admin/backup_schedule.hpp
   taken->add_option("--record-only", flags->record_only)->group("");  // likewise
+  taken->add_option("--log-after", flags->log_after)->group("");  // for actors/admin/log_shipping.hpp
+  taken->add_option("--log-lock", flags->log_lock)->envname("_SIGNET_SEGMENT_LOCK")->group("");  // likewise
+  taken->add_flag("--keys-kept-elsewhere", flags->keys_kept_elsewhere,
+                  "Succeed even if the backup lacks the cluster secret, without which bots and the gateway cannot be restored");
   taken->add_option("--config", flags->config, "Also store this cluster.conf, the cluster secret and the erasure list, for signet restore --config")
     ->check(not_empty())->option_text("FILE");
   add_key_file(*taken, call);

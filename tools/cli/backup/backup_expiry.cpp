@@ -1,6 +1,6 @@
 #include "tools/cli/backup/backup_expiry.hpp"
 
-#include "storage/backup/backup_target.hpp"
+#include "storage/backup/log_segment.hpp"
 #include "storage/backup/old_backups.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client_library.hpp"
@@ -25,11 +25,15 @@ bucket_upload::cleanup expire_backups(const std::string& location, const std::st
   if (upload == nullptr && (life_ms == 0 || !storage::is_backup_target(location)))
     return {};
   const auto done = expiry_time(data, newest, life_ms).and_then([&](wall_ms time) -> result<bucket_upload::cleanup> {
-    if (upload != nullptr)
-      return upload->clean_up(time);
-    return storage::delete_backups_before(location, newest.cluster, time).transform([](const auto& expired) {
-      return bucket_upload::cleanup{expired};
-    });
+    const auto as_cleanup = [](const auto& expired) { return bucket_upload::cleanup{expired}; };
+    auto out = upload != nullptr ? upload->clean_up(time)
+                                 : storage::delete_backups_before(location, newest.cluster, time).transform(as_cleanup);
+    // A cleanup that has failed may have found that another cluster owns the bucket.
+    if (!out || !out->problem.empty() || time == wall_ms{})
+      return out;
+    return storage::backup_target::open(location)
+        .and_then([&](const auto& in) { return storage::delete_segments_before(in, newest.cluster, time); })
+        .and_then([&] { return out; });
   });
   if (!done) {
     print_warning("the backup succeeded, but older ones were not deleted: " + render(done.error()));

@@ -17,6 +17,24 @@ result<storage::stored_recovery> read_intact_recovery(const storage::backup_targ
   return stored;
 }
 
+status add_continuation(backup_source& to, const std::string& location, storage::log_continuation::keys keys,
+                        const record_options& how, std::optional<wall_ms> until) {
+  const auto target = storage::backup_target::open(location);
+  const auto& manifest = to.backup.manifest();
+  auto chain = target.and_then([&](const auto& in) { return storage::find_segment_chain(in, manifest); });
+  if (!until) {
+    to.leaves_out_segments = chain && !chain->segments.empty();
+    return {};
+  }
+  if (!chain || (chain->segments.empty() && !chain->has_gap))
+    return chain.transform([](const auto&) {});
+  if (!how.secret_file.empty())
+    if (auto newer = read_operator_key(how.secret_file, "recovery secret"))
+      keys.push_back(std::make_shared<const operator_key>(std::move(*newer)));
+  return storage::log_continuation::open(*target, std::move(*chain), manifest, std::move(keys), *until)
+      .transform([&](storage::log_continuation opened) { to.later.emplace(std::move(opened)); });
+}
+
 } // namespace
 
 result<operator_key> read_backup_key(const std::string& passphrase_file, const common_flags& common) {
@@ -55,8 +73,9 @@ result<std::optional<storage::recovery_record>> find_recovery_record(const std::
 }
 
 result<backup_source> open_backup_source(const std::string& location, const std::string& passphrase_file,
-                                         const common_flags& common, const record_options& for_record) {
-  const auto chosen = storage::choose_backup(location);
+                                         const common_flags& common, const record_options& for_record,
+                                         std::optional<wall_ms> until) {
+  const auto chosen = storage::choose_backup_before(location, until.value_or(storage::newest_time));
   if (!chosen)
     return std::unexpected(chosen.error());
   const auto local = storage::open_backup(*chosen, nullptr);
@@ -67,7 +86,7 @@ result<backup_source> open_backup_source(const std::string& location, const std:
     return fail(ec::configuration,
                 "an encrypted recovery record with later erasures is beside this backup; give --passphrase-file FILE");
   const bool needs_key = has_record || storage::s3::is_location(location) || (local && local->locked());
-  const auto key = needs_key ? read_backup_key(passphrase_file, common) : fail(ec::not_found);
+  auto key = needs_key ? read_backup_key(passphrase_file, common) : fail(ec::not_found);
   const auto* with = key ? &*key : nullptr;
   auto backup = key || !needs_key ? storage::open_backup(*chosen, with) : std::unexpected(key.error());
   if (!backup && (key || !needs_key) && storage::is_backup_target(location))
@@ -77,7 +96,9 @@ result<backup_source> open_backup_source(const std::string& location, const std:
     return std::unexpected(backup.error());
   backup_source out{chosen->url, std::move(*backup)};
   const auto& manifest = out.backup.manifest();
-  if (chosen->url != location)
+  if (chosen->url != location && !until)
+    until = storage::newest_time;
+  if (chosen->url != location && until == storage::newest_time)
     if (const auto certain = storage::check_newest_continues_history(location, manifest, with); !certain)
       return std::unexpected(certain.error());
   auto record =
@@ -87,12 +108,18 @@ result<backup_source> open_backup_source(const std::string& location, const std:
   out.record = std::move(*record);
   const auto other =
       manifest.scope().files ? std::nullopt : storage::find_backup(location, manifest.cluster, {.files = true}, with);
-  if (!other || !*other)
-    return other.transform([&](const auto&) { return std::move(out); });
-  return storage::open_backup(**other, with).transform([&](storage::backup_reader reader) {
-    out.more_files = std::move(reader);
-    return std::move(out);
-  });
+  const auto add_files = [&](const std::optional<storage::listed_backup>& found) {
+    const auto keep = [&](storage::backup_reader reader) { out.more_files = std::move(reader); };
+    return found ? storage::open_backup(*found, with).transform(keep) : status{};
+  };
+  return other.and_then(add_files)
+      .and_then([&] {
+        storage::log_continuation::keys keys;
+        if (key)
+          keys.push_back(std::make_shared<const operator_key>(std::move(*key)));
+        return add_continuation(out, storage::location_of(*chosen), std::move(keys), for_record, until);
+      })
+      .transform([&] { return std::move(out); });
 }
 
 } // namespace signet::cli

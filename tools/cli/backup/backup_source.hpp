@@ -2,6 +2,7 @@
 // A backup that a command reads, with its key and what is stored beside it.
 
 #include "storage/backup/backup_catalog.hpp"
+#include "storage/backup/log_continuation.hpp"
 #include "storage/backup/recovery_record.hpp"
 #include "tools/cli/output.hpp"
 
@@ -26,9 +27,16 @@ struct backup_source {
   storage::backup_reader backup; ///< unlocked
   std::optional<storage::recovery_record> record{};
   std::optional<storage::backup_reader> more_files{}; ///< if the backup was taken without files
+  std::optional<storage::log_continuation> later{};
+  bool leaves_out_segments = false; ///< the backup was named, and the continuous backup goes on after it
+
+  /// What a restore from this source reaches.
+  const storage::backup_manifest& end() const { return later ? later->end() : backup.manifest(); }
 };
-/// `location`: a backup, or a directory or bucket for the newest one there.
+/// `location`: a backup, or a directory or bucket for the newest one there. The continuous backup is added up to
+/// `until`, which by default is its end, or nothing of it if a backup is named.
 result<backup_source> open_backup_source(const std::string& location, const std::string& passphrase_file,
-                                         const common_flags& common, const record_options& for_record = {});
+                                         const common_flags& common, const record_options& for_record = {},
+                                         std::optional<wall_ms> until = {});
 
 } // namespace signet::cli

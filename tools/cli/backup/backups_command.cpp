@@ -48,6 +48,26 @@ void show_record(const std::optional<storage::recovery_record>& record, const co
     std::cout << "there is no recovery record; scheduled backups and signet backup --config write one\n";
 }
 
+status show_continuation(const std::string& location, const storage::backup_manifest& newest,
+                         const common_flags& common) {
+  const auto find_chain = [&](const auto& in) { return storage::find_segment_chain(in, newest); };
+  return storage::backup_target::open(location).and_then(find_chain).transform([&](const auto& chain) {
+    if (chain.has_gap)
+      print_warning("warning: a segment of the continuous backup is missing, so a restore cannot reach the later ones");
+    if (chain.segments.empty())
+      return;
+    const auto& last = chain.segments.back();
+    if (common.json)
+      print({{"kind", "continuous_backup"},
+             {"time_ms", value(last.time)},
+             {"index", value(last.last)},
+             {"segments", chain.segments.size()}});
+    else
+      std::cout << utc_text(value(last.time)) << "  continuous backup\n  restores: log up to index " << value(last.last)
+                << ", and its files\n";
+  });
+}
+
 int list_all_backups(const listing_flags& flags, const common_flags& common) {
   const auto all = storage::list_backups(flags.location);
   if (!all || all->empty())
@@ -60,18 +80,21 @@ int list_all_backups(const listing_flags& flags, const common_flags& common) {
   if (needs_key && !key)
     return report(key.error(), common);
   int code = exit_good;
-  std::optional<cluster_id> cluster;
+  std::optional<storage::backup_manifest> newest;
   for (const auto& each : *all) {
     if (const auto backup = storage::open_backup(each, key ? &*key : nullptr)) {
       show_backup(each.url, backup->manifest(), common);
-      cluster = backup->manifest().cluster;
+      newest = backup->manifest();
     } else {
       code = report(backup.error(), common);
     }
   }
-  if (!key || !cluster)
+  const auto location = storage::location_of(all->back());
+  if (const auto shown = newest ? show_continuation(location, *newest, common) : status{}; !shown)
+    code = report(shown.error(), common);
+  if (!key || !newest)
     return code;
-  const auto record = find_recovery_record(storage::location_of(all->back()), *cluster, *key, {.is_required = false});
+  const auto record = find_recovery_record(location, newest->cluster, *key, {.is_required = false});
   if (!record)
     return report(record.error(), common);
   show_record(*record, common);

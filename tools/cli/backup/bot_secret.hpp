@@ -14,6 +14,9 @@ namespace signet::cli {
 bool lacks_bot_secret(const storage::read_txn& txn, const std::optional<root_secret>& secret);
 /// The same for the store in `data`, and the secret in `keys`.
 bool lacks_bot_secret(const std::filesystem::path& data, const key_folder& keys);
+/// Names the bots, and the gateway in the nodes, that `secret` cannot bring back. `own`: the keys of the store's node.
+std::vector<std::string> list_lost_without(const storage::read_txn& txn, const std::optional<root_secret>& secret,
+                                           const key_folder& own);
 /// Replaces a wrong secret in `keys` with the candidate that all bots need, if there is one.
 status install_bot_secret(const std::filesystem::path& data, const key_folder& keys,
                           const std::set<digest>& candidates);

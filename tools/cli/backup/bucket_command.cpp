@@ -72,22 +72,18 @@ void print_directory_takeover(const std::string& path, bool has_changed, const c
                  "erasures here.\n";
 }
 
-status take_over_location(const bucket_flags& flags, const common_flags& common) {
+status take_over_and_report(const bucket_flags& flags, const common_flags& common) {
   storage::exit_on_map_fault(flags.data);
   const auto target = storage::backup_target::open(flags.location);
   const auto unlocked = target.and_then([&](auto&) { return unlock_data(flags.data, common); });
-  const auto who = unlocked.and_then([&](const unlocked_data& it) { return storage::claimant_of(flags.data, it.key); });
-  if (!who)
-    return std::unexpected(who.error());
-  auto* bucket = target->bucket();
-  if (bucket == nullptr)
-    return storage::take_over_directory(*target, *who, flags.yes).transform([&](bool has_changed) {
-      print_directory_takeover(flags.location, has_changed, common);
-    });
-  const auto url = bucket->where().url_of();
-  return storage::read_logged_claim(flags.data, unlocked->key, url)
-      .and_then([&](const auto& logged) { return storage::take_over_prefix(*bucket, *who, logged, flags.yes); })
-      .transform([&](const storage::takeover_result& done) { print_takeover(url, done, common); });
+  return unlocked
+      .and_then([&](const unlocked_data& it) { return take_over_location(*target, flags.data, it.key, flags.yes); })
+      .transform([&](const storage::takeover_result& done) {
+        if (auto* const bucket = target->bucket())
+          print_takeover(bucket->where().url_of(), done, common);
+        else
+          print_directory_takeover(flags.location, done.has_changed, common);
+      });
 }
 
 status verify_backup(const storage::bucket_source& source, const operator_key& key, const common_flags& common) {
@@ -115,6 +111,21 @@ status verify_backup(const storage::bucket_source& source, const operator_key& k
 }
 
 } // namespace
+
+result<storage::takeover_result> take_over_location(const storage::backup_target& target, const std::string& data,
+                                                    const std::shared_ptr<const data_key>& key, bool is_confirmed) {
+  const auto who = storage::claimant_of(data, key);
+  if (!who)
+    return std::unexpected(who.error());
+  auto* const bucket = target.bucket();
+  if (bucket == nullptr)
+    return storage::take_over_directory(target, *who, is_confirmed).transform([](bool has_changed) {
+      return storage::takeover_result{.has_changed = has_changed};
+    });
+  return storage::read_logged_claim(data, key, bucket->where().url_of()).and_then([&](const auto& logged) {
+    return storage::take_over_prefix(*bucket, *who, logged, is_confirmed);
+  });
+}
 
 int verify_bucket(const std::string& url, storage::archive_reading how, const common_flags& common) {
   const auto source = storage::bucket_source::open(url, storage::s3::process_variables());
@@ -160,7 +171,7 @@ void add_bucket_commands(CLI::App& app, invocation& call) {
   auto* take_over = add(
       "take-over",
       "Make a restored cluster the owner of a prefix, and fence the previous owner; never use it in a trial restore",
-      take_over_location);
+      take_over_and_report);
   take_over->get_option("LOCATION")->description("s3://BUCKET/PREFIX, or the directory of the scheduled backups");
   add_data(*take_over, flags->data);
   add_key_file(*take_over, call);

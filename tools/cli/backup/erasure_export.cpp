@@ -2,6 +2,7 @@
 
 #include "storage/backup/restore_note.hpp"
 #include "storage/metadata/running_writer.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/read.hpp"
 #include "tools/cli/ask_node.hpp"
 
@@ -25,8 +26,9 @@ status await_newest_erasures(const storage::environment& store, const std::strin
   });
 }
 
-/// Includes the erasures that a restore was given and the node has not yet written to its log.
-result<storage::erasure_list> add_pending_erasures(storage::erasure_list list, const std::string& data) {
+/// Includes the erasures and revocations that a restore was given and the node has not yet written to its log.
+result<storage::erasure_list> add_pending_erasures(storage::erasure_list list, const std::string& data,
+                                                   bool is_on_hold) {
   return storage::read_restore_note(data).transform([&](const std::optional<storage::erasure_list>& note) {
     if (!note)
       return list;
@@ -37,6 +39,10 @@ result<storage::erasure_list> add_pending_erasures(storage::erasure_list list, c
       };
       if (std::ranges::none_of(list.erasures, is_same))
         list.erasures.push_back(pending);
+    }
+    if (is_on_hold) {
+      list.revoked.time = std::max(list.revoked.time, note->revoked.time);
+      list.revoked.all.append_range(note->revoked.all);
     }
     return list;
   });
@@ -50,7 +56,8 @@ result<storage::erasure_list> export_current_erasures(const storage::environment
     return fail(ec::not_found,
                 data + " contains no cluster log yet; use the data directory of a node that has joined the cluster");
   return await_newest_erasures(store, data).and_then([&] {
-    return add_pending_erasures(storage::export_erasures(store, after, earlier), data);
+    const bool is_on_hold = storage::is_on_hold(store.read());
+    return add_pending_erasures(storage::export_erasures(store, after, earlier), data, is_on_hold);
   });
 }
 

@@ -67,18 +67,12 @@ status update_erasures(storage::recovery_record& record, const storage::environm
   return export_current_erasures(store, data, continues ? record.index : log_index{}, own)
       .transform([&](const storage::erasure_list& current) {
         forget_unneeded(record.erasures, current.since, location);
+        record.erasures.revoked.time = {}; // the present state counts, even if the clock was set back
         record.own_rollbacks = storage::merge_erasure_lists(current.cluster, {current}).rollbacks.size();
         record.erasures = storage::merge_erasure_lists(current.cluster, {current, record.erasures});
         record.index = applied;
         record.head = hash_at(store, applied);
       });
-}
-
-status check_ownership(const storage::backup_target& target, const storage::backup_options& how) {
-  return storage::claimant_of(how.data, how.encrypted_by).and_then([&](const auto& who) {
-    return target.bucket() == nullptr ? storage::acquire_directory(target, who)
-                                      : storage::s3::acquire(*target.bucket(), who).transform([](const auto&) {});
-  });
 }
 
 status check_same_secret(const std::string& given, const std::string& configured) {
@@ -98,6 +92,19 @@ bool is_same_location(const std::filesystem::path& one, const std::filesystem::p
 }
 
 } // namespace
+
+result<storage::backup_target> open_owned_location(const std::string& location, const storage::backup_options& how) {
+  if (how.locked_with == nullptr)
+    return fail(ec::configuration,
+                "the recovery record holds the cluster secret, so it is encrypted; give --passphrase-file FILE");
+  return storage::backup_target::open(location).and_then([&](const storage::backup_target& target) {
+    const auto acquire = [&](const auto& who) {
+      return target.bucket() == nullptr ? storage::acquire_directory(target, who)
+                                        : storage::s3::acquire(*target.bucket(), who).transform([](const auto&) {});
+    };
+    return storage::claimant_of(how.data, how.encrypted_by).and_then(acquire).transform([&] { return target; });
+  });
+}
 
 result<std::string> adopt_schedule(const std::string& location, const storage::backup_options& how,
                                    const std::string& config, const std::string& passphrase_file) {
@@ -124,11 +131,8 @@ result<std::string> adopt_schedule(const std::string& location, const storage::b
 
 result<saved_record> update_recovery_record(const std::string& location, const storage::backup_options& how,
                                             const std::string& config, bool is_incremental) try {
-  if (how.locked_with == nullptr)
-    return fail(ec::configuration,
-                "the recovery record holds the cluster secret, so it is encrypted; give --passphrase-file FILE");
-  const auto target = storage::backup_target::open(location);
-  const auto store = target.and_then([&](const auto& in) { return check_ownership(in, how); }).and_then([&] {
+  const auto target = open_owned_location(location, how);
+  const auto store = target.and_then([&](const auto&) {
     return storage::environment::open({.directory = how.data, .read_only = true, .encrypted_by = how.encrypted_by},
                                       storage::all_tables());
   });

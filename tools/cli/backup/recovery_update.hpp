@@ -13,6 +13,8 @@ struct saved_record {
   bool follows_other_key = false; ///< this key does not open the previous one
 };
 
+/// Fails unless this history of the cluster owns the location, or becomes its first owner, and `how` encrypts.
+result<storage::backup_target> open_owned_location(const std::string& location, const storage::backup_options& how);
 /// For a backup by hand to the location of the schedule. It puts [s3] into this process's variables, and returns the
 /// file of the recovery secret. It refuses a `passphrase_file` with another secret. For any other location, it returns
 /// `passphrase_file`.

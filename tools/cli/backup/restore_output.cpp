@@ -3,10 +3,8 @@
 #include "messages/envelope/key_lifetimes.hpp"
 #include "messages/seams.hpp"
 #include "messages/util/typed_values.hpp"
-#include "storage/s3/location.hpp"
 #include "storage/setup/cluster_keys.hpp"
 #include "storage/views/ask_store.hpp"
-#include "storage/views/file_bucket.hpp"
 #include "storage/views/read.hpp"
 #include "tools/cli/backup/backup_output.hpp"
 #include "tools/cli/backup/bot_secret.hpp"
@@ -25,7 +23,7 @@ bool is_given(const storage::erasure_list& list) { return list.since != wall_ms{
 void warn_of_erasures(const storage::erasure_list& list, wall_ms backup_time) {
   if (!is_given(list))
     std::cerr << "signet: warning: no erasure list was given, so whatever was erased after the backup is readable "
-                 "again. If you have a list from "
+                 "again, and what was revoked is valid. If you have a list from "
                  "signet retention erasures, restore again into a new directory, with --erasures FILE\n";
   else if (list.since > backup_time)
     std::cerr
@@ -62,7 +60,7 @@ void warn_of_missing_secret(const fs::path& data, const key_folder& keys, bool h
               << "you restore again with --config, or with the saved keys of a node (docs/operate/backup.md)\n";
 }
 
-void print_next_steps(const restore_flags& flags, const std::string& node, bool has_peers, const key_folder& keys) {
+void print_next_steps(const restore_flags& flags, const std::string& node, bool has_peers) {
   if (!flags.config.empty())
     std::cout << "Clients must trust any new node keys; see Finish the restore in docs/operate/restore.md.\n"
               << "next:  systemctl enable --now signet@" << harmless(node) << "   or:  signet node --config "
@@ -73,14 +71,9 @@ void print_next_steps(const restore_flags& flags, const std::string& node, bool 
   else
     std::cout << "next:  signet node --config FILE --name " << harmless(node)
               << "   where FILE sets this directory as the node's data directory\n";
-  const auto files = storage::ask_store(flags.data, keys.encrypted_by, storage::read_file_bucket);
-  if (storage::s3::is_location(flags.file) || (files && files->is_in_use))
-    std::cout
-        << "then:  this cluster cannot write files or backups to its bucket until it takes the prefix over. Do that "
-           "only if the original cluster is gone; see Ownership and takeover in docs/operate/object-storage.md\n";
-  else if (!flags.config.empty())
-    std::cout << "then:  this cluster cannot write backups to their directory until it takes it over. Do that only if "
-                 "the original cluster is gone; see Ownership and takeover in docs/operate/object-storage.md\n";
+  std::cout << "then:  the restored cluster is on hold: you can inspect it, but it serves no clients and runs no bots. "
+               "If it replaces the original cluster, run on one node:\n       signet cluster go-live --data "
+            << fs::absolute(flags.data).string() << "\n";
 }
 
 /// Files that a backup leaves out on request are expected to be copied by other means.
@@ -113,6 +106,9 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
   warn_of_renumbered_erasures(flags.data, done.keys, done.erased);
   warn_of_deleted_encryption_keys(manifest.time);
   warn_of_missing_secret(flags.data, done.keys, has_peers);
+  if (done.leaves_out_segments)
+    std::cerr << "signet: warning: the continuous backup has later records, which were not applied because you named "
+                 "one backup. To apply them, restore again with --until latest\n";
 
   const auto data = fs::absolute(flags.data).string();
   if (common.json) {
@@ -123,23 +119,28 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
                 {"link_key", done.link_key.hex()},
                 {"signatures", done.signatures},
                 {"missing_files", ids_of(done.left.missing_files)},
-                {"erasures", done.left.erasures}});
+                {"erasures", done.left.erasures},
+                {"revocations", done.left.revocations},
+                {"segments", done.segments},
+                {"next", "signet cluster go-live --data " + data}});
     print(out);
     return report_missing(flags, manifest, done.left.missing_files);
   }
   std::cout << paint(colour::green, "restored") << "  node " << harmless(done.node) << " in " << data
             << "\n  as it was at " << utc_text(value(manifest.time)) << "; " << done.signatures
-            << " signatures verified\n  head " << head_text(manifest) << "\n  from " << harmless(done.url) << "\n"
-            << "Messages accepted after the backup are not in this store. A client that still has them resends them "
+            << " signatures verified\n  head " << head_text(manifest) << "\n  from " << harmless(done.url)
+            << (done.segments > 0 ? " and the continuous backup" : "") << "\n"
+            << "Messages accepted after that time are not in this store. A client that still has them resends them "
                "when it next writes to the same recipient; "
                "see docs/reference/restore-effects.md.\n"
-            << "Before it serves, the node deletes what has expired by now (" << utc_text(value(system_clock().wall()))
-            << " by this machine's clock).\n";
+            << "When it goes live, the cluster deletes what has expired (it is now "
+            << utc_text(value(system_clock().wall())) << " by this machine's clock).\n";
   for (const auto& [rule, ttl] : ttl_fields)
     if (manifest.retention.*ttl != retention_ttls{}.*ttl && manifest.retention.*ttl != ttl_forever)
       std::cout << "  retention rule in this backup: --" << rule << " " << span_text(manifest.retention.*ttl) << "\n";
   if (is_given(done.erased))
     std::cout << "It also applies " << done.left.erasures << (done.left.erasures == 1 ? " erasure" : " erasures")
+              << " and " << done.left.revocations << (done.left.revocations == 1 ? " revocation" : " revocations")
               << " from the list. The list is current as of " << utc_text(value(done.erased.time))
               << "; repeat any later erasure yourself.\n";
   if (flags.new_keys && done.has_keys_in_backup && manifest.node == done.node)
@@ -148,7 +149,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
     std::cout << (done.keeps_link_key ? "the node keeps its link key, so cluster.conf should already have:"
                                       : "for cluster.conf, on every node:")
               << "\n  [nodes." << harmless(done.node) << "]\n  link_key = \"" << done.link_key.hex() << "\"\n";
-  print_next_steps(flags, done.node, has_peers, done.keys);
+  print_next_steps(flags, done.node, has_peers);
   return report_missing(flags, manifest, done.left.missing_files);
 }
 

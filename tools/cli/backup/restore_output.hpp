@@ -10,6 +10,7 @@ namespace signet::cli {
 
 struct restore_flags {
   std::string data, file, node, passphrase_file, recovery_secret_file, config;
+  std::optional<wall_ms> until;
   bool new_keys = false, clear = false, without_files = false;
   std::vector<std::string> heads, erasures;
 };
@@ -24,6 +25,8 @@ struct completed_restore {
   std::uint64_t signatures = 0;
   const storage::erasure_list& erased;
   const storage::restoration::loose_ends& left;
+  std::size_t segments = 0;
+  bool leaves_out_segments = false;
 };
 
 /// Returns the exit code.

@@ -309,6 +309,7 @@ void add_cluster_commands(CLI::App& app, invocation& call) {
   add_files_command(*cluster, call);
   add_cluster_init_command(*cluster, call);
   add_invite_command(*cluster, call);
+  add_go_live_command(*cluster, call);
 }
 
 } // namespace signet::cli

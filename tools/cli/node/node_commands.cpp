@@ -74,6 +74,8 @@ result<std::unique_ptr<node>> start_whole(const node_settings& settings, const n
 }
 
 result<std::unique_ptr<gateway::running_gateway>> start_dev_gateway(const node& beside, gateway_ports ports, common_flags flags) {
+  if (beside.is_on_hold())
+    return fail(ec::configuration, "this node was restored and is on hold; start it without --gateway, and run: signet cluster go-live");
   const auto listeners = beside.listening();
   const auto plain = std::ranges::find_if(listeners, [](const auto& at) { return at.url.starts_with("mqtt://"); });
   if (plain == listeners.end())
@@ -126,7 +128,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     node.stop();
     return report(beside.error(), flags);
   }
-  const bool is_restored = std::filesystem::exists(settings.data / storage::restore_note_name);
+  const bool is_restored = std::filesystem::exists(settings.data / storage::restore_note_name), is_on_hold = node.is_on_hold();
+  const auto go_live = "signet cluster go-live --data " + std::filesystem::absolute(settings.data).string();
   const auto invite = "signet member invite --data " + std::filesystem::absolute(settings.data).string();
   const auto gateway_urls = *beside ? (*beside)->listening() : std::vector<std::string>{};
   if (flags.json) {
@@ -137,11 +140,13 @@ int run_node(const node_settings& settings, const node_options& options, const c
       ready["console_link"] = node.console_link();
     if (node.lacks_invitations())
       ready["next"] = invite;
+    if (is_on_hold)
+      ready.update({{"on_hold", true}, {"next", go_live}});
     if (with_gateway)
       ready["gateway"] = gateway_urls;
     print(ready);
   } else {
-    std::cout << (node.joining() ? paint(colour::yellow, "joining") : urls.empty() ? paint(colour::yellow, is_restored ? "restoring" : "starting") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
+    std::cout << (node.joining() ? paint(colour::yellow, "joining") : urls.empty() ? paint(colour::yellow, is_on_hold ? "on hold" : is_restored ? "restoring" : "starting") : paint(colour::green, "ready")) << "  node " << settings.name << "  cluster " << node.cluster().hex() << "\n";
     std::cout << "  node key " << node.node_key().hex() << "\n";
     for (const auto& url : urls)
       std::cout << "  listening on " << url.get<std::string>() << "\n";
@@ -155,6 +160,8 @@ int run_node(const node_settings& settings, const node_options& options, const c
     if (node.joining())
       std::cout << "  it serves no clients until it has joined; on a node of the cluster, run: signet cluster add "
                 << settings.name << " --data DATA\n";
+    if (is_on_hold)
+      std::cout << "  it serves no clients and runs no bots; if this copy replaces the original cluster, run: " << go_live << "\n";
     if (node.lacks_invitations())
       std::cout << "  this cluster admits people by invitation; to invite somebody, run: " << invite << "\n";
     for (const auto& [name, who] : bots.items())

@@ -16,6 +16,8 @@
 #include "tools/cli/unlocking.hpp"
 
 #include <algorithm>
+#include <chrono>
+#include <sstream>
 
 namespace signet::cli {
 namespace {
@@ -33,7 +35,7 @@ result<backup_keys> find_keys(const restore_flags& flags, const storage::backup_
   const auto& parts = from.manifest().parts;
   const auto keys = std::ranges::find(parts, storage::backup_part_kind::keys, &storage::backup_part::kind);
   const bool has_keys = keys != parts.end() && from.locked();
-  const bool has_own_keys = has_keys && from.manifest().node == node;
+  const bool has_own_keys = has_keys && from.manifest().holds_keys() && from.manifest().node == node;
   if (are_wanted && !has_own_keys && flags.config.empty())
     return fail(ec::configuration, "this backup holds no keys of node " + node + ". Copy your saved DATA/keys to " +
                                        flags.data +
@@ -125,8 +127,10 @@ status join_restored_nodes(const restore_flags& flags, const node_settings& sett
 /// `settings`: null without --config.
 int restore_store(const restore_flags& flags, const backup_source& source, const node_settings* settings,
                   const common_flags& common) {
-  const auto& manifest = source.backup.manifest();
+  const auto& manifest = source.end();
   storage::restore_options how;
+  how.later = source.later ? &*source.later : nullptr;
+  how.until = flags.until;
   how.data = flags.data;
   how.node = flags.node;
   how.with_files = !flags.without_files;
@@ -165,7 +169,7 @@ int restore_store(const restore_flags& flags, const backup_source& source, const
     return report(node_key.error(), common);
   if (auto own = work->check_node_key(node_key->public_half(), *data_key); !own)
     return report(own.error(), common);
-  const auto left = work->complete(*data_key, erased->erasures, system_clock().wall());
+  const auto left = work->complete(*data_key, *erased, system_clock().wall());
   if (auto published = left.and_then([&](const auto&) { return work->publish(); }); !published)
     return report(published.error(), common);
   if (auto installed = settings ? install_bot_secret(flags.data, folder, source.record->all_secrets) : status{};
@@ -178,11 +182,31 @@ int restore_store(const restore_flags& flags, const backup_source& source, const
                          .keys = folder,
                          .link_key = *link_key,
                          .keeps_link_key = keeps_link_key,
-                         .has_keys_in_backup = keys->kept.has_value(),
+                         .has_keys_in_backup = keys->kept && manifest.holds_keys(),
                          .signatures = *signatures,
                          .erased = *erased,
-                         .left = *left},
+                         .left = *left,
+                         .segments = source.later ? source.later->size() : 0,
+                         .leaves_out_segments = source.leaves_out_segments},
                         common);
+}
+
+/// A time without a zone is refused, because the machine's zone may not be the operator's.
+wall_ms read_restore_time(const std::string& given) {
+  auto text = CLI::detail::to_lower(CLI::detail::trim_copy(given));
+  if (text == "latest")
+    return storage::newest_time;
+  for (const std::string zone : {" utc", "z"})
+    if (text.ends_with(zone))
+      text.replace(text.size() - zone.size(), zone.size(), "+00:00");
+  std::ranges::replace(text, 't', ' ');
+  for (const auto* const format : {"%F %T %Ez", "%F %R %Ez"}) {
+    std::istringstream in{text};
+    std::chrono::sys_time<std::chrono::milliseconds> time;
+    if (in >> std::chrono::parse(format, time) && in.peek() == EOF && time.time_since_epoch().count() > 0)
+      return wall_ms{static_cast<std::uint64_t>(time.time_since_epoch().count())};
+  }
+  throw CLI::ValidationError{"--until", "give a time with its zone, such as 2027-01-08T14:03:00Z, or latest"};
 }
 
 int restore(restore_flags flags, common_flags common) {
@@ -190,7 +214,7 @@ int restore(restore_flags flags, common_flags common) {
     return report({ec::configuration, "--data DIR is required, or --config FILE to restore the configuration too"},
                   common);
   const auto source = open_backup_source(flags.file, flags.passphrase_file, common,
-                                         {flags.recovery_secret_file, flags.erasures.empty()});
+                                         {flags.recovery_secret_file, flags.erasures.empty()}, flags.until);
   if (!source)
     return report(source.error(), common);
   if (flags.config.empty())
@@ -213,7 +237,7 @@ void add_restore_command(CLI::App& app, invocation& call) {
   auto* restored = app.add_subcommand("restore", "Verify a backup and restore it into a new data directory");
   restored
       ->add_option("BACKUP", flags->file,
-                   "Backup file, or a directory or s3://BUCKET/PREFIX for the newest complete backup there")
+                   "Backup file, or a directory or s3://BUCKET/PREFIX for the newest state there")
       ->required();
   restored
       ->add_option("--data", flags->data,
@@ -227,6 +251,12 @@ void add_restore_command(CLI::App& app, invocation& call) {
       ->option_text("FILE");
   restored->add_option("--name", flags->node, "Name of the node to restore; required if the cluster has several nodes")
       ->option_text("NODE");
+  restored
+      ->add_option_function<std::string>(
+          "--until", [flags](const std::string& text) { flags->until = read_restore_time(text); },
+          "Apply the continuous backup up to this time, such as 2027-01-08T14:03:00Z, or latest; the default is latest "
+          "unless one backup is named")
+      ->option_text("TIME");
   restored->add_flag("--without-files", flags->without_files,
                      "Do not write the file attachments to this disk, because a bucket or another node has them");
   restored

@@ -78,8 +78,7 @@ status replace_own_link_key(const std::string& file, const node_settings& settin
 
 /// Nodes that restore different backups get different secrets, and so cannot form a cluster.
 digest restore_secret(const backup_source& from, std::string_view purpose) {
-  return hash(label::derived_key,
-              {from.record->join_secret.view(), from.backup.manifest().head.view(), as_bytes(purpose)});
+  return hash(label::derived_key, {from.record->join_secret.view(), from.end().head.view(), as_bytes(purpose)});
 }
 
 } // namespace
@@ -88,7 +87,7 @@ result<node_settings> restore_config(const restore_flags& flags, const backup_so
   if (!from.record || from.record->config.empty())
     return fail(ec::configuration, "there is no recovery record with a cluster.conf beside this backup; restore it "
                                    "with --data DIR instead (docs/operate/restore.md)");
-  const auto& manifest = from.backup.manifest();
+  const auto& manifest = from.end();
   const auto cluster = manifest.cluster.hex();
   const auto name = flags.node.empty() && manifest.members.size() == 1 ? manifest.members.front().address : flags.node;
   const auto saved = with_current_key_names(from.record->config);
@@ -110,10 +109,10 @@ status exchange_link_keys(const std::string& file, const node_settings& settings
   constexpr std::chrono::seconds timeout{3'600};
   auto nodes = settings.nodes;
   std::erase_if(nodes, [&](const cluster_node& each) {
-    return each.link.empty() || std::ranges::none_of(from.backup.manifest().members,
-                                                     [&](const auto& member) { return member.address == each.name; });
+    return each.link.empty() ||
+           std::ranges::none_of(from.end().members, [&](const auto& member) { return member.address == each.name; });
   });
-  if (auto enough = check_majority(file, settings, from.backup.manifest()); !enough)
+  if (auto enough = check_majority(file, settings, from.end()); !enough)
     return enough;
   if (settings.link_listener().empty())
     return replace_own_link_key(file, settings, link_key.public_half());

@@ -1,0 +1,198 @@
+#include "storage/backup/segment_writer.hpp"
+
+#include "messages/entries/entry_kinds.hpp"
+#include "storage/backup/backup_catalog.hpp"
+#include "storage/backup/file_upkeep.hpp"
+#include "storage/backup/log_segment.hpp"
+#include "storage/log/event_log.hpp"
+#include "storage/retention/redaction_plan.hpp"
+#include "storage/snapshot/earlier_rows.hpp"
+#include "storage/views/files.hpp"
+#include "storage/views/pruned.hpp"
+#include "storage/views/read.hpp"
+
+#include <format>
+#include <set>
+
+namespace signet::storage {
+namespace {
+
+constexpr std::size_t segment_part_bytes = 16 << 20;
+
+class segment_run {
+public:
+  segment_run(const environment& store, const backup_target& to, const backup_options& how, data_key key,
+              shipping_position from)
+      : store_{store}, to_{to}, how_{how}, key_{std::move(key)}, done_{std::move(from)}, read_{done_.position.index} {}
+
+  result<shipping_result> write() {
+    for (bool is_last = false; !is_last;) {
+      const auto read = read_next_part();
+      if (!read)
+        return std::unexpected(read.error());
+      if (done_.needs_backup)
+        return shipping_result{.needs_backup = true};
+      if (read_ == done_.position.index)
+        return done_;
+      is_last = read_ == manifest_.index;
+      if (const auto sent = is_last ? write_end(*read) : put({{backup_part_kind::log, *read}}, ".log"); !sent)
+        return std::unexpected(sent.error());
+    }
+    done_.position.index = read_;
+    return done_;
+  }
+
+private:
+  /// The last part is read in the transaction that gives the end, so no later entry has redacted any record.
+  result<bytes> read_next_part() {
+    const auto txn = store_.read();
+    const auto applied = read_applied(txn);
+    auto manifest = begin_manifest(txn, how_);
+    if (!manifest)
+      return std::unexpected(manifest.error());
+    if (manifest->index != applied.index)
+      return fail(ec::unavailable, "the node has stopped");
+    manifest_ = std::move(*manifest);
+    manifest_.time = applied.last_time;
+    bytes part;
+    for (const auto rows = txn.rows_so_far(); read_ < applied.index && part.size() < segment_part_bytes;) {
+      const auto record = event_log::find(txn, next(read_));
+      if (!record && !is_pruned(txn, next(read_)))
+        return fail(ec::corrupt, "log record " + to_string(next(read_)) + " is missing; run signet verify");
+      done_.needs_backup = !record;
+      if (!record)
+        return part;
+      if (redacted_by(*record) > applied.index)
+        return fail(ec::overloaded, "this node has not caught up with its cluster");
+      read_ = next(read_);
+      append_to_log_part(part, *record);
+      note_entry(txn, record->type == 1 ? entry_kind_number(record->payload) : std::nullopt);
+      txn.forget_rows(rows);
+    }
+    if (has_moved_snapshot_ && read_ == applied.index)
+      deleted_hashes_ = export_deleted_hashes(txn);
+    return part;
+  }
+
+  void note_entry(const read_txn& txn, std::optional<std::uint16_t> kind) {
+    const auto is = [&](entry_kind wanted) { return kind == static_cast<std::uint16_t>(wanted); };
+    if (!is(entry_kind::file_changed) && !is(entry_kind::file_bucket_changed) && !is(entry_kind::forgetting))
+      return;
+    const auto record = read_past(txn, read_);
+    if (const auto* file = std::get_if<file_change>(&record.entry.what))
+      if (file->what == file_change::kind::stored)
+        files_.insert(file->file.id());
+    if (const auto* object = std::get_if<file_bucket_change>(&record.entry.what))
+      if (object->what == file_bucket_change::kind::stored)
+        files_.insert(object->file);
+    if (const auto* command = std::get_if<retention_command>(&record.entry.what))
+      has_moved_snapshot_ = has_moved_snapshot_ || command->what == retention_command::kind::base_snapshot;
+  }
+
+  status write_files() {
+    std::vector<file_row> rows;
+    for (const auto& id : files_)
+      if (const auto row = find_file(store_.read(), id); row && row->stored)
+        rows.push_back(*row);
+    if (rows.empty())
+      return {};
+    file_source files{store_, how_.data, how_.encrypted_by};
+    const auto add = [&](bytes_view part) { return put({{backup_part_kind::files, part}}, ".files"); };
+    return pack_files(rows, files, add).transform([&](const std::vector<file_row>& missing) {
+      done_.needs_backup = std::ranges::any_of(
+          missing, [&](const file_row& row) { return find_file(store_.read(), row.name.id()).has_value(); });
+    });
+  }
+
+  status write_end(bytes_view records) {
+    segment_parts parts{{backup_part_kind::log, records}};
+    if (deleted_hashes_.size() > backup_part_bytes_max)
+      return fail(ec::too_large, "too many rows have changed since the snapshot; the next full backup ends this");
+    if (!deleted_hashes_.empty())
+      parts.emplace_back(backup_part_kind::rows, deleted_hashes_);
+    return write_files().and_then(
+        [&] { return put(parts, std::format("-{}-{}.end", value(read_), value(manifest_.time))); });
+  }
+
+  status put(const segment_parts& parts, const std::string& suffix) {
+    if (prefix_.empty())
+      prefix_ = new_segment_prefix(manifest_, done_.position.index, how_.time.value_or(system_clock().wall()));
+    const auto object = encode_segment_object(manifest_, parts, key_, done_.position.lock);
+    done_.uploaded_bytes += object.size();
+    return to_.put(prefix_ + std::to_string(objects_++) + suffix, object);
+  }
+
+  const environment& store_;
+  const backup_target& to_;
+  const backup_options& how_;
+  const data_key key_;
+  shipping_result done_;
+  log_index read_;
+  backup_manifest manifest_; // of the store when the last part was read
+  std::set<digest> files_;
+  bool has_moved_snapshot_ = false;
+  bytes deleted_hashes_;
+  std::string prefix_;
+  std::uint64_t objects_ = 0;
+};
+
+/// The records between the last segment and a backup are uploaded too, so that the backup before it can still reach
+/// the newest state. That is left out after a long interruption.
+log_index choose_start(const read_txn& txn, const segment_chain& chain, const backup_manifest& backup) {
+  constexpr std::uint64_t interruption_ms_max = 3'600'000;
+  if (!chain.segments.empty())
+    return chain.segments.back().last;
+  const auto& before = chain.newest_before;
+  const bool is_pruned_since =
+      txn.at_or_after(table::pruned::ref, encode_key(index_key{next(before.last)})).has_value();
+  return is_pruned_since || value(before.time) + interruption_ms_max < value(backup.time) ? backup.index : before.last;
+}
+
+/// The end of the newest backup of this history, or of the segments that continue it.
+result<log_index> find_shipped_end(const std::string& location, const backup_target& to, const backup_options& how,
+                                   const environment& store, const backup_manifest& own) {
+  const auto found = find_backup(location, own.cluster, {.files = true}, how.locked_with);
+  if (!found || !*found)
+    return found.transform([](const auto&) { return log_index{}; });
+  return open_backup(**found, how.locked_with).and_then([&](const backup_reader& backup) -> result<log_index> {
+    if (backup.manifest().lineage != own.lineage)
+      return log_index{};
+    return find_segment_chain(to, backup.manifest()).transform([&](const segment_chain& chain) {
+      return choose_start(store.read(), chain, backup.manifest());
+    });
+  });
+}
+
+/// A restore derives a key from the passphrase for each lock, so the lock changes only with the secret or the leader.
+result<data_key> find_or_make_key(const operator_key& with, std::string& lock) {
+  if (auto known = with.unlock(lock))
+    return known;
+  auto key = data_key::generate(system_random());
+  return with.lock(key, system_random()).transform([&](std::string made) {
+    lock = std::move(made);
+    return std::move(key);
+  });
+}
+
+} // namespace
+
+result<shipping_result> ship_log(const std::string& location, const backup_target& to, const backup_options& how,
+                                 shipping_position from) try {
+  const auto store =
+      environment::open({.directory = how.data, .read_only = true, .encrypted_by = how.encrypted_by}, all_tables());
+  const auto own = store.and_then([&](const auto& opened) { return begin_manifest(opened->read(), how); });
+  const auto start = own.and_then([&](const backup_manifest& node) {
+    return value(from.index) != 0 ? result<log_index>{from.index} : find_shipped_end(location, to, how, **store, node);
+  });
+  if (!start || value(*start) == 0)
+    return start.transform([](log_index) { return shipping_result{}; });
+  from.index = *start;
+  (*store)->hold_snapshot();
+  return find_or_make_key(*how.locked_with, from.lock).and_then([&](data_key key) {
+    return segment_run{**store, to, how, std::move(key), from}.write();
+  });
+} catch (const storage_failure& failure) {
+  return std::unexpected(failure.why());
+}
+
+} // namespace signet::storage
