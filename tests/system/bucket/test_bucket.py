@@ -76,7 +76,7 @@ class OneNode(BucketCase):
         copy, other = self.restored_copy(), self.new_node().start()
         same_id = self.new_node({"cluster.id": self.node.cluster.hex()}).start()
         before = self.stored()
-        self.assert_refused(self.try_backup(node=copy), 73, "has not run since")
+        self.assert_refused(self.try_backup(node=copy), 73, "was restored and is on hold")
         copy.start()
         wait_for("the restore event", lambda: copy.events("restore"))
         for node, why in (

@@ -25,7 +25,7 @@ class ClusterSecret(FileBucketCase):
         self.order("bucket", "take-over", self.location, "--yes")
         self.expire_existing_backups()
         done = self.try_backup("--with-keys", "--json")
-        self.assert_refused(done, 1, "No older backup is deleted")
+        self.assert_refused(done, 1, "no older backup was deleted")
         self.assertTrue(json.loads(done.stdout)["cluster_secret_missing"])
         self.assertIn(with_secret, self.listed())
 
@@ -46,7 +46,7 @@ class ClusterSecret(FileBucketCase):
         (self.node.data / "keys/cluster.seed").unlink()
         self.node.start()
         done = self.try_order("backup", self.here, "--with-keys", "--passphrase-file", self.key)
-        self.assert_refused(done, 1, "lacks their cluster secret")
+        self.assert_refused(done, 1, "without the cluster secret. This node lacks it")
         self.assertIn("bot diary cannot run, because this node has another cluster secret", self.urgent_problems())
         self.node.stop()
         shutil.copy(saved_keys / "cluster.seed", self.node.data / "keys")

@@ -51,7 +51,7 @@ class RecoveryRecord(FileBucketCase):
         backup = self.backup_without_the_secret()
         secret = self.continue_without_the_secret(self.backup_with_record())
         self.deploy_python(self.node.directory, "second", "import signet_bot\nsignet_bot.Bot('second').run()\n")
-        self.assertIn("No older backup is deleted", self.try_backup("--with-keys", "--config", self.config).stderr)
+        self.assertIn("no older backup was deleted", self.try_backup("--with-keys", "--config", self.config).stderr)
         self.assert_restores_secret(backup, secret)
 
     def test_neither_does_a_restore_to_the_time_before_the_first_bot(self):

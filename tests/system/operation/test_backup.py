@@ -177,6 +177,7 @@ class Backup(unittest.TestCase):
         for _ in range(2):
             self.refused(node, 73, "signet recover.*remove them from the file", *run)
         # They are gone for good. Once it has run, it may grow again.
+        node.data = new
         node.command = lambda: [binary(), *map(str, run), "--json"]
         grown = conf.read_text()
         for text in (alone, grown):

@@ -68,7 +68,7 @@ class ClusterConf(unittest.TestCase):
         node.stop()
         node.signet("restore", "backup", "--data", "restored", "--new-keys")
         for data in "data", "restored":
-            node.settings["node.data"] = data
+            node.settings["node.data"], node.data = data, node.directory / data
             node.start()
             self.assertIn('"open"', node.signet("member", "admission", "--data", data, "--json").stdout)
             node.stop()
