@@ -1,0 +1,68 @@
+"""The leader ships the log between full backups, and a restore replays it."""
+import time
+import unittest
+
+from tests.system.operation.restoring import Restoring
+from tests.system.support.processes import wait_for
+
+
+class ContinuousBackup(Restoring):
+    def lose_everything_after_the_full_backup(self) -> None:
+        content = b"plaintext-marker" * 5000
+        self.send_attachment(content)
+        last = self.send_safely("plaintext-marker")
+        self.assertEqual(len(self.backups()), 1)
+        self.assertFalse(any(b"plaintext-marker" in each for each in self.segments().values()))
+        restored = self.restore_all()
+        self.assertGreater(restored["segments"], 0)
+        self.assertGreaterEqual(restored["index"], last["index"])
+        old = self.segments()
+        self.go_live()
+        self.assertEqual(self.stored_inbox("bob")[-1], "plaintext-marker")
+        self.assertEqual(self.saved("bob"), [content])
+
+        self.wait_for_log("backup_uploaded", 2)
+        shipped = self.logged("log_segment_uploaded")
+        self.send("alice", "bob", "of the new history")
+        self.wait_for_log("log_segment_uploaded", shipped + 1)
+        self.assertLess(old.items(), self.segments().items())
+
+    def test_a_directory_has_what_followed_the_full_backup_and_keeps_it_under_a_new_history(self):
+        self.start_schedule()
+        self.lose_everything_after_the_full_backup()
+
+    def test_so_does_a_bucket(self):
+        self.start_schedule(in_bucket=True)
+        self.lose_everything_after_the_full_backup()
+
+    def test_an_idle_cluster_uploads_nothing(self):
+        self.start_schedule(in_bucket=True)
+
+        def uploads_while_idle() -> list[list[str]]:
+            """Empty if the log has grown, as it does when security events are recorded late."""
+            index, uploads = self.node.replica()["applied_index"], []
+            self.wait_until_safe()
+            self.server.intercept = lambda request: uploads.append(request.key) if request.method == "PUT" else None
+            time.sleep(2.5)
+            return [uploads] if self.node.replica()["applied_index"] == index else []
+
+        self.assertEqual(wait_for("an idle period", uploads_while_idle, 60), [[]])
+        self.assertEqual(self.node.status()["backup_safe_age_s"], 0)
+        self.assertRegex(self.metrics(), r"(?m)^signet_backup_safe_age_seconds 0$")
+
+    def test_segments_expire_with_the_backups(self):
+        self.start_schedule(in_bucket=True)
+        self.send_safely("old")
+        old = self.segments().keys()
+        self.expire_existing_backups()
+        self.wait_for_log("backup_uploaded", 2)  # the new rule starts one, which would suspend the expiry
+        self.backup()
+        wait_for("their expiry", lambda: not old & self.segments().keys())
+        self.send_safely("new")
+        self.restore_all()
+        self.go_live()
+        self.assertEqual(self.stored_inbox("bob"), ["old", "new"])
+
+
+if __name__ == "__main__":
+    unittest.main()
