@@ -5,6 +5,7 @@
 #include <charconv>
 #include <format>
 #include <ranges>
+#include <sys/stat.h>
 
 namespace signet::storage {
 namespace {
@@ -64,6 +65,14 @@ std::vector<log_segment> group_segments(const std::vector<std::string>& names) {
   return out;
 }
 
+/// A writer that is killed leaves the temporary file of write_secret_file() in a directory.
+void delete_temporary_files_before(const backup_target& in, wall_ms time) {
+  for (const auto& name : in.list("log/.signet-seed-", "").value_or(std::vector<std::string>{}))
+    if (struct stat about{};
+        ::stat(in.url_of(name).c_str(), &about) == 0 && about.st_mtime < static_cast<std::int64_t>(value(time) / 1'000))
+      (void)in.remove(name);
+}
+
 } // namespace
 
 std::string new_segment_prefix(const backup_manifest& of, log_index after, wall_ms now) {
@@ -88,6 +97,8 @@ result<segment_chain> find_segment_chain(const backup_target& in, const backup_m
 }
 
 status delete_segments_before(const backup_target& in, const cluster_id& cluster, wall_ms time) {
+  if (in.bucket() == nullptr)
+    delete_temporary_files_before(in, time);
   return in.list(segments_of(cluster), "").and_then([&](const std::vector<std::string>& names) -> status {
     for (const auto& each : names)
       if (const auto name = parse_segment_name(each); name && name->start_ms < value(time))

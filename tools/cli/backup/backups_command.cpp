@@ -101,12 +101,22 @@ int list_all_backups(const listing_flags& flags, const common_flags& common) {
   return code;
 }
 
+status read_back_with_segments(const backup_source& from) {
+  const auto whole = storage::read_back(from.backup);
+  if (!whole || !from.later)
+    return whole;
+  return from.later->read_log({[](const auto&) {}, [](const auto&) {}, [](auto, auto) { return true; }}).and_then([&] {
+    return from.later->read_files([](bytes_view) { return status{}; });
+  });
+}
+
 int verify_newest_backup(const listing_flags& flags, const common_flags& common) {
   const auto chosen = storage::choose_backup(flags.location);
-  const auto source =
-      chosen.and_then([&](const auto& one) { return open_backup_source(one.url, flags.passphrase_file, common); });
-  if (const auto whole = source.and_then([](const backup_source& from) { return storage::read_back(from.backup); });
-      !whole)
+  const auto source = chosen.and_then([&](const auto& one) {
+    const auto until = one.url == flags.location ? std::nullopt : std::optional{storage::newest_time};
+    return open_backup_source(one.url, flags.passphrase_file, common, {}, until);
+  });
+  if (const auto whole = source.and_then(read_back_with_segments); !whole)
     return report(whole.error(), common);
   show_backup(chosen->url, source->backup.manifest(), common);
   if (!chosen->is_complete)

@@ -149,6 +149,9 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
     std::cout << (done.keeps_link_key ? "the node keeps its link key, so cluster.conf should already have:"
                                       : "for cluster.conf, on every node:")
               << "\n  [nodes." << harmless(done.node) << "]\n  link_key = \"" << done.link_key.hex() << "\"\n";
+  if (has_peers && flags.config.empty())
+    std::cout << "Every node must reach this head, so restore the others from " << harmless(done.url)
+              << (done.segments > 0 ? " with --until " + utc_text(value(manifest.time)) : "") << "\n";
   print_next_steps(flags, done.node, has_peers);
   return report_missing(flags, manifest, done.left.missing_files);
 }

@@ -155,6 +155,10 @@ int go_live(const go_live_flags& flags, const common_flags& common) {
   auto said = await_plan(flags);
   if (said && flags.no_takeover)
     said->locations.clear();
+  // Backups and files may share a prefix.
+  if (said && said->locations.size() == 2 &&
+      std::filesystem::path{said->locations[0]} / "" == std::filesystem::path{said->locations[1]} / "")
+    said->locations.pop_back();
   const auto done = said.and_then(
       [&](const plan& it) { return it.on_hold ? end_hold_of_cluster(flags, it, common) : await_serving(flags); });
   if (!done)
