@@ -70,6 +70,7 @@ def run(env: Environment, rng: random.Random) -> None:
     for node in first:
         node.start()
     if has_late_node:  # it repeats the erasures after new messages have taken their positions
+        env.until("the first nodes answer", lambda: all(node.status() for node in first))
         env.try_command(*GO_LIVE, "--wait", 20)  # it fails if a majority needs the late node
         time.sleep(10)
     last.start()
