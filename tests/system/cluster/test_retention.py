@@ -232,7 +232,8 @@ class OneNode(Talking):
     def test_old_backups_of_this_cluster_go(self):
         folder = self.node.directory / "backups"
         folder.mkdir()
-        first = pathlib.Path(self.order("backup", folder)[0]["file"])
+        back_up = "backup", folder, "--keys-kept-elsewhere"
+        first = pathlib.Path(self.order(*back_up)[0]["file"])
         shutil.copy(first, folder / "named by hand")
         killed, running = (folder / f"signet-2020-01-0{day}T000000Z.backup.partial" for day in (1, 2))
         for partial in killed, running:
@@ -240,7 +241,7 @@ class OneNode(Talking):
             os.utime(partial, (0, 0))
         fcntl.flock(self.enterContext(running.open()), fcntl.LOCK_EX)
         self.order("retention", "set", "--backups", "1s")
-        wait_for("it is deleted", lambda: time.sleep(1.1) or first.name in self.order("backup", folder)[0]["deleted"])
+        wait_for("it is deleted", lambda: time.sleep(1.1) or first.name in self.order(*back_up)[0]["deleted"])
         self.assertEqual([first.exists(), (folder / "named by hand").exists()], [False, True])
         self.assertEqual([killed.exists(), running.exists()], [False, True])
 
