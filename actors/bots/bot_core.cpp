@@ -1,5 +1,7 @@
 #include "actors/bots/bot_core.hpp"
 
+#include "messages/util/hooks.hpp"
+
 #include <algorithm>
 
 namespace signet {
@@ -227,7 +229,8 @@ void bot_core::on(bot_changed&&) {
   hosts_.choose_releases_again();
   // Under a newer epoch, the store may say that a turn which is still open here has ended. That turn would lose its pin,
   // keep its checkpoints, and act on another release. The epoch is read last, so that it covers all of the reads above.
-  if (scene_.reads.epoch() > epoch_) {
+  // This also stops most late outcomes of steps, so that planted bug must disable it to be seen.
+  if (scene_.reads.epoch() > epoch_ && !SIGNET_BUG("LATE_OUTCOME")) {
     in_flight_.reset();  // no answer is needed: apply has either accepted it before that claim, or will refuse it
     displace("another runner has claimed the bot");
   }
