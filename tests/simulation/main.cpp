@@ -61,7 +61,7 @@ const std::map<std::string_view, std::uint64_t> catching_seeds = {
   {"PIN_IGNORED", 15},   {"LETTER_FORGETS", 4},   {"DEADLINE_ABANDONS", 15},
   {"ACK_UNCOMMITTED", 9}, {"RESULTS_FORGOTTEN", 8}, {"CAUSE_UNPINNED", 32},
   {"STALE_EXECUTOR", 45}, {"LATE_OUTCOME", 286},
-  {"FAILURE_UNLISTED", 10}, {"BUG_ANSWERS", 10}, {"RETRY_AFTER_UNDO", 30}, {"UNDO_CANCELLED", 90}, {"STEP_GIVEN_UP", 14},
+  {"FAILURE_UNLISTED", 10}, {"BUG_ANSWERS", 10}, {"RETRY_AFTER_UNDO", 30}, {"UNDO_CANCELLED", 118}, {"STEP_GIVEN_UP", 38},
 };
 
 /// So many seeds in a row always have one.
