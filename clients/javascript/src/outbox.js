@@ -135,6 +135,11 @@ export class Outbox {
     return (first && this.#goBack(to, first.n)) ?? {}
   }
 
+  /** A restore has lost the messages behind `tail`. They leave again. Returns what to store, or undefined if some are not here any more. */
+  resendAfter (to, tail) {
+    return this.#goBack(to, tail.n + 1)
+  }
+
   /** The lane goes on from number n again. Returns what to store, or undefined if these messages are not here any more. */
   #goBack (to, n) {
     const messages = this.#answered.takeBack(to, n)

@@ -62,6 +62,7 @@ export class Sender {
   #isSending = false
   #needsFlush = false // flush() was called during a flush
   #whenIdle = new Set()
+  #isNewConnection = false // until its first flush
   #batchBytes = batchBytesMin
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #wakeTimer
@@ -186,6 +187,7 @@ export class Sender {
 
   /** On a new connection. */
   begin() {
+    this.#isNewConnection = true
     this.#syncedLanes.clear()
     this.#outbox.doubtKeys()
     this.#outbox.forgetErasures()
@@ -376,6 +378,7 @@ export class Sender {
     clearTimeout(this.#wakeTimer)
     const began = Date.now()
     try {
+      if (this.#isNewConnection && restore.uncheckedLanes.list().length > 0) await this.#repairLanes(connection)
       for (let batch; (batch = await this.#next(connection));) {
         await this.#parts.state.save({}) // The state behind the batch must be durable before it is sent.
         const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
@@ -427,13 +430,35 @@ export class Sender {
    */
   async #resume(connection, lanes) {
     const tails = await this.#parts.readers.refresh(connection, [], lanes)
+    for (const [to, tail] of tails) await this.#resumeLane(to, tail)
+  }
+
+  /** @param {string} to @param {{ n: number, link: string }} tail */
+  async #resumeLane(to, tail) {
+    const resumed = this.#outbox.resume(to, tail)
+    if (!resumed) return
+    this.#parts.restore.noteLostNumbers(to, tail.n + 1, this.#parts.state.get(`lane/${to}`).n)
+    await this.#parts.state.save(resumed.changes)
+    this.#parts.report(resumed.error)
+  }
+
+  /**
+   * Queues the messages that a restore of the cluster has lost, and reports those that are not here any more. A lane with waiting
+   * messages needs nothing, because the receipt for them shows what it lacks.
+   * @param {Connection} connection
+   */
+  async #repairLanes(connection) {
+    const { restore, state } = this.#parts
+    this.#isNewConnection = false
+    const tails = await restore.uncheckedLanes.findEnds(connection, restore.uncheckedLanes.list())
     for (const [to, tail] of tails) {
-      const resumed = this.#outbox.resume(to, tail)
-      if (!resumed) continue
-      this.#parts.restore.noteLostNumbers(to, tail.n + 1, this.#parts.state.get(`lane/${to}`).n)
-      await this.#parts.state.save(resumed.changes)
-      this.#parts.report(resumed.error)
+      if (this.#outbox.some((/** @type {Outgoing} */ each) => each.to === to)) continue
+      this.#syncLane(to, tail)
+      const changes = tail.n < state.get(`lane/${to}`)?.n ? this.#outbox.resendAfter(to, tail) : {}
+      if (changes) state.set(changes)
+      else await this.#resumeLane(to, tail)
     }
+    restore.uncheckedLanes.remove(tails)
   }
 
   /**

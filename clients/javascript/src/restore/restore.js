@@ -5,6 +5,7 @@ import { postIn } from '../receiver.js'
 import { attempt } from '../values.js'
 import { RecoveryReader } from './recovery-reader.js'
 import { ReusedNumbers } from './reused-numbers.js'
+import { UncheckedLanes } from './unchecked-lanes.js'
 
 /** @typedef {import('../connection.js').Connection} Connection */
 
@@ -32,6 +33,7 @@ export class Restore {
   #parts
   #recoveryReader
   #reusedNumbers
+  uncheckedLanes
   /** While the inbox is read again: the groups of which it has not shown an earlier post yet. @type {Set<string>} */
   #unseenGroups = new Set()
 
@@ -40,6 +42,7 @@ export class Restore {
     this.#parts = parts
     this.#recoveryReader = parts.create(RecoveryReader)
     this.#reusedNumbers = parts.create(ReusedNumbers)
+    this.uncheckedLanes = parts.create(UncheckedLanes)
   }
 
   /** @param {Uint8Array} cluster @param {string[]} records the key announcements of this identity, as a node shows them */
