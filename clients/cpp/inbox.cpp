@@ -75,6 +75,8 @@ void inbox::set_aside(const std::set<entry_key>& keys) {
 }
 
 status inbox::subscribe(client& node) {
+  if (auto prepared = before_subscribing ? before_subscribing(node) : status{}; !prepared)
+    return prepared;
   const auto from = choose_start ? choose_start(node) : inbox_position{};
   auto reader = from.and_then([&](inbox_position first) {
     return inbox_reader::subscribe(

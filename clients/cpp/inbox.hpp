@@ -35,6 +35,8 @@ public:
   /// Chooses where a new connection starts to deliver; 0: behind the cursor. A later position is valid only if every
   /// message before it has been returned, and the cluster has not been restored since. Null: always 0.
   std::function<result<inbox_position>(client&)> choose_start;
+  /// Runs on each new connection before the inbox is subscribed to. It may be null.
+  std::function<status(client&)> before_subscribing;
   /// Whether receive() has returned everything up to this position. `cursor` is that of the node.
   bool has_reached(inbox_position end, inbox_position cursor) const {
     return std::max(delivered_up_to_, cursor) >= end;

@@ -6,6 +6,8 @@
 #include "clients/cpp/lane_signing.hpp"
 #include "messages/envelope/receipt.hpp"
 
+#include <algorithm>
+
 namespace signet::client_core {
 
 inline const std::string receipts_topic = "signet/v1/receipts";
@@ -82,6 +84,8 @@ public:
   status refuse_waiting(std::size_t resent = 0);
   /// Makes the accepted messages behind `end` wait again, after a restore has lost them. False: the lane lacks some.
   result<bool> take_back_lost(client& node, const lane_tail& end);
+  /// Whether the lane still keeps the accepted message with this number.
+  bool has_taken(lane_number n) const { return std::ranges::contains(lane_.taken, n, &lane_file::pending::n); }
   /// For a caller that has told others of a refusal: the refused messages are never put back into the lane.
   status forget_refused();
   /// Gives up the lane's history, and signs the waiting messages again as the successors of `end`. Call it only if the

@@ -57,18 +57,25 @@ std::string reason_of(const result<std::string>& stopped) { return stopped ? *st
 
 } // namespace
 
-status outbox::run(const std::function<status(client&)>& work) {
-  return connection_.run([&](client& node) {
-    if (prepared_generation_ != connection_.generation()) {
-      if (auto subscribed = node.subscribe({receipts_topic}); !subscribed)
-        return subscribed;
-      if (auto announced = announce_for_privacy(where_, who_, node, privacy_); !announced)
-        return announced;
-      prepared_generation_ = connection_.generation();
-      bots_ = {};
-    }
-    return work(node);
-  });
+status outbox::prepare(client& node, const lost_messages::open_lane& open) {
+  if (prepared_generation_ == connection_.generation())
+    return {};
+  const auto on_outcome = [&](const permalink& recipient, const message_outcome& said) {
+    if (auto settled = final_receipt(said, recipient))
+      settled_.push_back(std::move(*settled));
+  };
+  const lost_messages lost{where_, who_, warn_, on_outcome};
+  return node.subscribe({receipts_topic})
+      .and_then([&] { return announce_for_privacy(where_, who_, node, privacy_); })
+      .and_then([&] { return open.lane != nullptr ? lost.repair_locked(node, open) : lost.repair(node); })
+      .transform([&] {
+        prepared_generation_ = connection_.generation();
+        bots_ = {};
+      });
+}
+
+status outbox::run(const std::function<status(client&)>& work, const lost_messages::open_lane& open) {
+  return connection_.run([&](client& node) { return prepare(node, open).and_then([&] { return work(node); }); });
 }
 
 status outbox::open() {
@@ -160,8 +167,7 @@ result<std::vector<clients::receipt>> outbox::store_and_deliver(const correspond
 
 std::string outbox::give_up(lane_delivery& lane, const permalink& recipient, lane_number lost_from) {
   const auto reason = "gap: the cluster has lost the accepted messages to this recipient from number " +
-                      to_string(lost_from) + " on, probably in a restore. To continue, run: signet id rotate " +
-                      who_.name;
+                      to_string(lost_from) + " on. To continue, run: signet id rotate " + who_.name;
   warn_(reason);
   std::vector<clients::receipt> earlier;
   for (const auto& each : lane.waiting().first(lane.waiting().size() - lane.counted().kept))
@@ -173,7 +179,7 @@ std::string outbox::give_up(lane_delivery& lane, const permalink& recipient, lan
 
 result<std::string> outbox::deliver(lane_delivery& lane, const permalink& recipient) {
   std::string reason;
-  const auto done = run([&](client& node) -> status {
+  const auto work = [&](client& node) -> status {
     const auto ended = lane.deliver(node);
     if (!ended.saved)
       warn_("the outbox cannot be updated, so accepted messages will be offered again: " + render(ended.saved.error()));
@@ -184,8 +190,8 @@ result<std::string> outbox::deliver(lane_delivery& lane, const permalink& recipi
       return {};
     }
     return classify_stop(*ended.stopped).transform([&](std::string why) { reason = std::move(why); });
-  });
-  return done.transform([&] { return reason; });
+  };
+  return run(work, {recipient, &lane}).transform([&] { return reason; });
 }
 
 result<std::vector<clients::receipt>> outbox::flush() {

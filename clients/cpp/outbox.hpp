@@ -3,7 +3,7 @@
 
 #include "clients/cpp/failover_connection.hpp"
 #include "clients/cpp/file_transfer.hpp"
-#include "clients/cpp/lane_delivery.hpp"
+#include "clients/cpp/lost_messages.hpp"
 #include "clients/cpp/recipient_keys.hpp"
 #include "clients/cpp/signet/client.hpp"
 
@@ -16,16 +16,21 @@ public:
          warning_handler warn)
       : where_{where}, who_{who}, connection_{connection}, privacy_{std::move(privacy)}, warn_{std::move(warn)} {}
 
-  /// Connects and announces the identity's encryption key. It must precede the other calls.
+  /// Connects, announces the identity's encryption key, and resends what a restore has lost. It must precede the other
+  /// calls.
   status open();
   /// An error means that none of the messages was stored.
   result<std::vector<clients::receipt>> send(const std::string& to, std::span<const clients::outgoing> messages,
                                              file_transfer files);
   result<std::vector<clients::receipt>> flush();
+  /// Prepares a new connection that the inbox has made.
+  status prepare(client& node) { return prepare(node, {}); }
 
 private:
   /// Runs `work` on a connection that is ready to send.
-  status run(const std::function<status(client&)>& work);
+  status run(const std::function<status(client&)>& work, const lost_messages::open_lane& open = {});
+  /// The caller holds the lock of the lanes if, and only if, it names an open lane.
+  status prepare(client& node, const lost_messages::open_lane& open);
   result<correspondence> correspondence_with(const permalink& recipient) const;
   result<std::vector<encryption_key>> find_keys(const permalink& recipient);
   result<std::vector<clients::receipt>> store_and_deliver(const correspondence& between,

@@ -87,7 +87,9 @@ struct client::state {
       : where{home_of(settings)}, who{value_or_throw(load_or_make_identity(where, settings.name))},
         connection{where, who, settings.nodes, connection_options(settings), settings.on_warning},
         outbox{where, who, connection, privacy_word(settings.privacy), settings.on_warning},
-        inbox{where, who, connection, settings.privacy != privacy_mode::off, settings.on_warning} {}
+        inbox{where, who, connection, settings.privacy != privacy_mode::off, settings.on_warning} {
+    inbox.before_subscribing = [this](core::client& node) { return outbox.prepare(node); };
+  }
 
   /// It connects only when it is used.
   core::file_transfer file_transfer() {

@@ -267,7 +267,7 @@ class BackupOfACluster(unittest.TestCase):
         leader.go_live()
         # Her next message follows one that is gone, and still stands with her: it goes first.
         again = cluster.signet("send", "--as", "alice", "--to", "bob", "--node", leader.url, "again")
-        self.assertIn("the node has lost 1 message that it had accepted", again.stderr)
+        self.assertIn("has lost the last 1 accepted message to bob", again.stderr)
         read = cluster.signet("inbox", "--as", "bob", "--node", leader.url, "--json").stdout
         self.assertEqual([json.loads(line)["text"] for line in read.splitlines()], ["hello", "after the backup", "again"])
         cluster.wait_until_all_follow()

@@ -1,6 +1,7 @@
 // signet inbox: what a node has sent, checked and printed.
 
 #include "clients/cpp/encryption_keys.hpp"
+#include "clients/cpp/lost_messages.hpp"
 #include "tools/cli/messages/inbox_printer.hpp"
 #include "tools/cli/node_list.hpp"
 
@@ -62,8 +63,10 @@ private:
 
   /// Reads on one connection until the command is over.
   status read(client& node) {
-    auto reader = inbox_reader::subscribe(where_, who_, node,
-                                          {.announces_key = flags_.privacy != "off", .from = out_.resume(), .warn = print_warning});
+    auto reader = lost_messages{where_, who_, print_warning}.repair(node).and_then([&] {
+      return inbox_reader::subscribe(where_, who_, node,
+                                     {.announces_key = flags_.privacy != "off", .from = out_.resume(), .warn = print_warning});
+    });
     if (!reader)
       return has_subscribed_ ? std::unexpected(reader.error()) : stop_with(report(reader.error(), common_));
     if (std::exchange(has_subscribed_, true))

@@ -18,10 +18,8 @@ std::string advice(const outcome& said, const std::string& reason) {
              "the cluster was restored twice. Continue with new keys: signet id rotate";
     case outcome_code::gap:
       return "the node expects number " + to_string(said.expected) +
-             ", which this home no longer has. If it was accepted once, the node has "
-             "been restored from a backup and has lost your messages from that number on. Continue with new keys: "
-             "signet id "
-             "rotate";
+             ", which this home no longer has. If it was accepted once, the node's store was replaced by an older "
+             "copy, which lacks your messages from that number on. Continue with new keys: signet id rotate";
     case outcome_code::not_for_here:
       return "the recipient is not published here, or was erased; a new recipient must first run: signet id publish";
     case outcome_code::revoked_key: return "this key was replaced by a newer version of the identity";

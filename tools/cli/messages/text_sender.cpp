@@ -37,13 +37,16 @@ text_sender::text_sender(const home& where, const correspondence& between, std::
   connection_.adopt(std::move(node));
 }
 
-status text_sender::with_node(const std::function<status(client&)>& work) {
+status text_sender::with_node(const std::function<status(client&)>& work, lane_delivery* lane) {
   const auto subscribed_work = [&](client& node) {
     if (subscribed_generation_ != connection_.generation()) {
       if (auto subscribed = node.subscribe({receipts_topic}); !subscribed)
         return subscribed;
       if (flags_.privacy != "off")
         try_announce_encryption_key(where_, between_.who, node, print_warning);
+      const lost_messages lost{where_, between_.who, print_warning};
+      if (auto repaired = lost.repair_locked(node, {between_.recipient, lane}); !repaired)
+        return repaired;
       subscribed_generation_ = connection_.generation();
     }
     return work(node);
@@ -74,15 +77,16 @@ int text_sender::send_batch(lane_delivery& lane, std::span<const std::string> te
     return node.cluster_time().transform([&](wall_ms found) { cluster_time = found; });
   };
   const auto timed = messages.and_then([&](const auto& all) {
-    return std::ranges::any_of(all, &unsigned_message::ttl_s) ? with_node(find_time) : status{};
+    return std::ranges::any_of(all, &unsigned_message::ttl_s) ? with_node(find_time, &lane) : status{};
   });
   if (const auto stored = timed.and_then([&] { return lane.append(*messages, readers_, cluster_time); }); !stored)
     return report(stored.error(), common_);
   std::optional<lane_delivery::delivery_result> ended;
-  const auto connected = with_node([&](client& node) {
+  const auto deliver = [&](client& node) {
     ended = lane.deliver(node);
     return ended->stopped ? classify_stop(*ended->stopped).transform([](const std::string&) {}) : status{};
-  });
+  };
+  const auto connected = with_node(deliver, &lane);
   return ended ? report_delivery(*ended, common_) : report(connected.error(), common_);
 }
 

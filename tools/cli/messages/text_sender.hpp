@@ -1,7 +1,7 @@
 #pragma once
 // Sends the texts of one signet send, which may arrive in several parts, and reports what became of them.
 
-#include "clients/cpp/lane_delivery.hpp"
+#include "clients/cpp/lost_messages.hpp"
 #include "tools/cli/messages/messages.hpp"
 #include "tools/cli/node_list.hpp"
 
@@ -27,8 +27,9 @@ public:
   std::size_t text_count() const { return text_count_; }
 
 private:
-  /// Runs `work` on a connection that is subscribed to receipts.
-  status with_node(const std::function<status(client&)>& work);
+  /// Runs `work` on a connection that is subscribed to receipts. The caller holds the lock of the lanes, and names the
+  /// lane if it has loaded it.
+  status with_node(const std::function<status(client&)>& work, lane_delivery* lane = nullptr);
   status refresh_readers(client& node);
   int send_batch(lane_delivery& lane, std::span<const std::string> texts);
 
