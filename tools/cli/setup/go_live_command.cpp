@@ -42,6 +42,12 @@ status wait_for_node(const go_live_flags& flags, const std::string& outcome,
 
 result<plan> await_plan(const go_live_flags& flags) {
   plan out;
+  // A script runs this command right after it has started the node.
+  const auto started_by = std::chrono::steady_clock::now() + std::chrono::seconds{std::min(flags.wait_s, 10u)};
+  std::error_code ignored;
+  while (std::filesystem::is_directory(flags.data, ignored) && !ask_status(flags.data) &&
+         std::chrono::steady_clock::now() < started_by)
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
   const auto ask = [&] {
     return ask_node(flags.data, admin::restore::show).transform([&](const plan& said) {
       return (out = said).waits_for;
