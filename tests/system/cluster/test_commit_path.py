@@ -35,7 +35,8 @@ def logged(node, first):
 class CommitPath(Visited):
     def send_mark(self, node):
         """Returns its author, once the message is acknowledged and only the tail has it."""
-        wait_for("the key of the tree heads", lambda: logged(node, 1)["sealing_key_named"])
+        # A new node adds these entries, and each of them makes it commit to LMDB.
+        wait_for("the first entries", lambda: {"sealing_key_named", "node_vouched"} <= logged(node, 1).keys())
         author = self.attach(node, auto_ack=False)
         self.assertEqual(codes(author.send(batch(author, author.lane(author.identity.permalink), MARK))), ["accepted"])
         return author
