@@ -30,7 +30,11 @@ row_codec::row_codec(const signing_key& gateway)
 
 gateway_row_name row_codec::name_of(std::uint8_t slot, bytes_view key) const {
   const auto hashed = hash(label::derived_key, {for_names_.raw(), bytes_view{&slot, 1}, key});
-  return gateway_row_name::from(hashed.view().first(gateway_row_name::size)).value();
+  auto out = gateway_row_name::from(hashed.view().first(gateway_row_name::size)).value();
+  out.raw[0] &= static_cast<std::uint8_t>(~gateway_access_flag);
+  if (slot == file_slot && (as_text(key).starts_with("accounts/") || as_text(key).starts_with("removed/")))
+    out.raw[0] |= gateway_access_flag;
+  return out;
 }
 
 void row_codec::append_parts(std::vector<gateway_row>& to, const permalink& owner, const plain_row& what,

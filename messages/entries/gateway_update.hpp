@@ -9,6 +9,9 @@ namespace signet {
 
 /// A keyed hash that only the gateway can compute.
 using gateway_row_name = id<struct gateway_row_tag, 16>;
+/// Set in the first byte of the names of rows that say who may log in. A restore keeps the newest of those.
+inline constexpr std::uint8_t gateway_access_flag = 0x80;
+inline bool decides_access(const gateway_row_name& name) { return (name.raw[0] & gateway_access_flag) != 0; }
 
 struct gateway_row {
   static constexpr std::size_t value_bytes_max = 24 << 10;

@@ -3,6 +3,7 @@
 #include "messages/entries/entry_kinds.hpp"
 #include "messages/envelope/labels.hpp"
 #include "messages/security_events.hpp"
+#include "storage/backup/gateway_access.hpp"
 #include "storage/lmdb/row_checks.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/gateways.hpp"
@@ -15,8 +16,8 @@
 namespace signet::storage {
 namespace {
 
-constexpr std::array<std::string_view, 6> revocation_names{"identity", "ban",       "invitation",
-                                                           "grant",    "admission", "gateways"};
+constexpr std::array<std::string_view, 7> revocation_names{"identity",  "ban",      "invitation", "grant",
+                                                           "admission", "gateways", "accounts"};
 
 bool is_left_to_erasure(const read_txn& txn, const permalink& who) {
   return is_erased(txn, who) || is_being_erased(txn, who);
@@ -116,11 +117,14 @@ revocation_list export_revocations(const read_txn& txn) {
       out.all.push_back({grant, to_bytes(who.view())});
   out.all.push_back({admission, {std::to_underlying(read_roster_rules(txn).admission)}});
   out.all.push_back({gateways, joined_gateway_keys(txn)});
+  for (auto& each : export_gateway_access(txn))
+    out.all.push_back({accounts, std::move(each)});
   return out;
 }
 
 digest revocation_mark(const read_txn& txn) {
   auto parts = joined_gateway_keys(txn);
+  append(parts, gateway_access_mark(txn));
   append_u64(parts, txn.count(table::identity_versions::ref) - txn.count(table::identities::ref));
   for (const auto kind : {security_kind::roster_changed, security_kind::watch_granted, security_kind::watch_revoked})
     append_u64(parts, get<table::event_counters>(txn, {std::string{name(kind)}}).value_or(counter_row{}).count);
@@ -154,6 +158,7 @@ std::optional<bytes> next_entry_for(const read_txn& txn, const revocation& what,
     case revocation::kind::grant: return entry_for_grant(txn, who, node_key);
     case revocation::kind::admission: return entry_for_admission(txn, what.subject);
     case revocation::kind::gateways: return entry_for_gateways(txn, what.subject);
+    case revocation::kind::accounts: return entry_for_gateway_access(txn, what.subject);
   }
   std::unreachable();
 }

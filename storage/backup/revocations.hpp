@@ -19,6 +19,7 @@ struct revocation {
     grant,      ///< the permalink of a monitor
     admission,  ///< one byte: the policy, which is only ever made stricter
     gateways,   ///< the keys of those that are still authorized
+    accounts,   ///< of one replicated gateway; see gateway_access.hpp
   };
   kind what{};
   bytes subject{};

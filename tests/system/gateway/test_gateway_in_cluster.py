@@ -1,6 +1,7 @@
 """The gateway that the nodes run: its commands, its listeners, and what backups, erasure and encryption do to it."""
 
 import concurrent.futures
+import dataclasses
 import pathlib
 import socket
 import ssl
@@ -185,6 +186,33 @@ class OneNode(DoorTest):
         self.assertTrue(device.connack["session_present"])
         device.subscribe("state/#")
         self.assertEqual(device.read(), [("state/x", b"a retained secret")])
+
+    def test_a_restore_gives_back_no_removed_account_and_no_replaced_password(self):
+        cluster = self.cluster = self.enterContext(FrontDoor("a", linked=False))
+        node = cluster["a"]
+        cluster.people.add_person("bob")
+        kept, removed, leaked = (cluster.add_account(node, name, "--allow", "bob") for name in ("k", "r", "l"))
+        cluster.signet("encryption", "new-key", "key")
+        cluster.signet("backup", "saved.backup", "--with-keys", "--passphrase-file", "key", "--data", node.data)
+        cluster.add_account(node, "later")
+        cluster.gateway_command(node, "remove", "r")
+        renewed = dataclasses.replace(leaked, password=cluster.gateway_command(node, "password", "l")[-1]["password"])
+        (cluster.directory / "list").write_text(cluster.signet("retention", "erasures", "--data", node.data).stdout)
+        self.assertEqual(node.stop(), 0)
+
+        node.data.rename(cluster.directory / "lost")
+        cluster.signet("restore", "saved.backup", "--data", node.data, "--passphrase-file", "key", "--erasures", "list")
+        before, node.stay_on_hold = node.words().count("gateway_active"), True
+        node.start()
+        wait_for("the node", node.status)
+        self.assertIn("on hold", cluster.signet("gateway", "list", "--data", node.data, check=False).stderr)
+        node.go_live()
+        self.assertEqual([each["name"] for each in cluster.gateway_command(node, "list")], ["k", "l"])
+        wait_for("the gateway", lambda: node.words().count("gateway_active") > before, 60)
+        for account in kept, renewed:
+            self.post(node, account, account.name)
+        for account in removed, leaked:
+            self.post(node, account, "refused", 401)
 
     def test_a_port_that_is_taken_stops_the_start(self):
         with FrontDoor("a", linked=False, started=False) as cluster:

@@ -17,8 +17,13 @@ status check_gateway_home(const common_flags& common) {
   const auto& data = common.gateway_data;
   // A node that has just started writes the home once it has a quorum.
   for (const auto until = in(std::chrono::seconds{5}); !data.empty() && !files.replication();) {
-    if (const auto running = ask_status(data); !running)
+    const auto running = ask_status(data);
+    if (!running)
       return std::unexpected(running.error());
+    if (running->on_hold)
+      return fail_explained(ec::unavailable, "the gateway does not run while the restored cluster is on hold; repeat "
+                                             "this command after: signet cluster go-live --data " +
+                                                 data);
     if (in({}) > until)
       return fail(ec::configuration,
                   "the node in " + data +

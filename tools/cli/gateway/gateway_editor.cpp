@@ -8,8 +8,9 @@
 namespace signet::cli {
 
 status account_editor::connect() {
-  if (!files.replication())
-    return check_gateway_home(common_);
+  // The check waits for the home of a node that has just started.
+  if (auto usable = check_gateway_home(common_); !usable || !files.replication())
+    return usable;
   return find_node_access({}, common_).and_then([&](gateway::node_access access) {
     cluster = std::make_shared<gateway::replicated_home>(std::move(access));
     return cluster->mirror.pull();
