@@ -6,6 +6,7 @@
 #include "messages/admin/dispatcher.hpp"
 #include "messages/admin/restore.hpp"
 #include "messages/util/typed_values.hpp"
+#include "storage/retention/redaction_plan.hpp"
 #include "storage/retention/restores.hpp"
 #include "storage/setup/bucket_variables.hpp"
 #include "storage/views/erased.hpp"
@@ -16,6 +17,24 @@
 
 namespace signet {
 namespace {
+
+/// No client is served on hold, so a message behind the restored log has come from a node with a longer one.
+bool has_adopted_messages(const storage::read_txn& txn) {
+  const auto restored = value(storage::find_restored(txn).value_or(log_index{}));
+  for (auto index = value(storage::read_applied(txn).index); index > restored; --index)
+    if (storage::read_past(txn, log_index{index}).entry.kind == entry_kind::batch_accepted)
+      return true;
+  return false;
+}
+
+status check_same_restore(const storage::read_txn& txn) {
+  if (!has_adopted_messages(txn))
+    return {};
+  return fail_explained(ec::unavailable,
+                        "another node was restored to a later time than this one, and the cluster now has its later "
+                        "messages. Restore all nodes again with the same --until. To keep those messages instead, run "
+                        "this command on that node");
+}
 
 /// A node that is behind may not know that another one has ended the hold. A second event would undo the takeover.
 std::string find_obstacle_to_going_live(const running_node& at) {
@@ -35,11 +54,13 @@ std::vector<admin::restore::waiting_bot> list_waiting_bots(const storage::read_t
   return out;
 }
 
-admin::restore::plan plan_going_live(const running_node& at) {
+result<admin::restore::plan> plan_going_live(const running_node& at) {
   admin::restore::plan out{.waits_for = find_obstacle_to_going_live(at)};
   const auto txn = at.store.read();
   if (!storage::is_on_hold(txn))
-    return {};
+    return admin::restore::plan{};
+  if (auto same = check_same_restore(txn); !same)
+    return std::unexpected(same.error());
   out.on_hold = true;
   out.restored_to_ms = value(storage::time_of_restored_backup(txn).value_or(wall_ms{}));
   out.bots = list_waiting_bots(txn, at.clock.wall());
@@ -62,6 +83,8 @@ result<empty_object> end_hold(const running_node& at) {
     return empty_object{};
   if (!obstacle.empty())
     return fail(ec::not_leader, "the cluster cannot go live yet; " + obstacle);
+  if (const auto same = check_same_restore(at.store.read()); !same)
+    return std::unexpected(same.error());
   const auto event = storage::make_restore_event(at.store.read());
   const auto replica = caf::actor_cast<replica_actor>(at.child("replica"));
   return propose_and_wait(at.system, replica, security_events_entry({&event, 1}), true).transform([](const auto& done) {

@@ -129,6 +129,19 @@ class Hold(Restoring):
         self.send("alice", "bob", "live")
         self.assertEqual(self.stored_inbox("bob"), ["live"])
 
+    def test_a_node_that_was_restored_to_an_earlier_time_than_the_others_does_not_go_live(self):
+        self.start_schedule("abc")
+        self.wait_until_safe()
+        (backup,) = self.backups()
+        self.send_safely("later")
+        self.lose_disks()
+        for node in self.cluster.members:
+            self.try_restore(source=backup["file"] if node is self.node else None, node=node).check_returncode()
+        self.start_on_hold()
+        refused = self.try_order("cluster", "go-live", "--yes")
+        self.assertIn("with the same --until", refused.stderr)
+        self.assert_on_hold()
+
 
 class ClusterSecret(Restoring):
     def setUp(self):
