@@ -6,6 +6,7 @@ Jobs are also moved between releases of the same code.
 """
 import itertools
 import json
+import math
 import pathlib
 import random
 import threading
@@ -18,6 +19,8 @@ from ..people import Person
 
 STEP_S = 0.1  # faults then often interrupt a turn
 OUTCOME_STEP, FIRST_AWAITED_STEP, MOVED_STEP, LAST_STEP = 3, 5, 8, 11
+# Each of these is the first step after an input, which determines the keys up to the next one.
+STEPS_AFTER_INPUT = 0, OUTCOME_STEP, FIRST_AWAITED_STEP, LAST_STEP
 
 
 class Jobs:
@@ -25,6 +28,7 @@ class Jobs:
         self.env = env
         self.numbers = itertools.count(1)
         self.requests: dict[str, list[str]] = {}  # of the jobs of this round
+        self.first_keys: dict[tuple[str, int], tuple[str, float]] = {}  # by job and step, with the time
         self.releases: list[int] = []  # the newest two that use ordinary UUIDs and clocks
         self.newest = ""
         self.holds_jobs, self.has_held_job = False, threading.Event()
@@ -66,9 +70,18 @@ class Jobs:
         self.requests[job] = []
         return sender.send(self.env.bots["steps"], f"{job} {timeout_ms} {cancel_after_ms}") is not None
 
+    def check_key(self, job: str, position: int, key: str) -> None:
+        """A step that is repeated after a disaster keeps its key if its input was restored."""
+        first_key, _ = self.first_keys.setdefault((job, position), (key, self.env.now()))
+        first_step = max(each for each in STEPS_AFTER_INPUT if each <= position)
+        _, input_seen_at = self.first_keys.get((job, first_step), ("", math.inf))
+        if key != first_key and input_seen_at < self.env.state.get("restored_until", 0):
+            raise Finding("steps-keys", f"step {position} of job {job} has had the keys {first_key} and {key}")
+
     def answer(self, request: str) -> str:
         """Some responses are lost."""
-        job, position, *_ = json.loads(request)
+        job, position, _, _, key, _ = json.loads(request)
+        self.env.guarded(self.check_key, job, position, key)
         self.requests.get(job, []).append(request)
         if self.holds_jobs and position == MOVED_STEP and job == self.newest:
             self.has_held_job.set()
@@ -113,6 +126,7 @@ def check_values(job: str, steps: dict[int, str]) -> None:
 def check(env: Environment) -> None:
     jobs: Jobs = env.state["jobs"]
     jobs.move_between_steps()
+    jobs.first_keys.clear()
     started = {job: requests for job, requests in jobs.requests.items() if requests}
 
     def check_finished() -> None:
