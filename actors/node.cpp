@@ -60,7 +60,8 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
     return std::unexpected(standing.error());
   if (!*standing && !options.found_if_absent)
     return fail(ec::configuration, "no store in " + settings.data.string() +
-                                     "; create one with: signet node init --config FILE --name " + settings.name);
+                                     "; create one with: signet node init --config FILE --name " + settings.name +
+                                     ". If this node has had a store, recover or restore it instead (docs/operate/restore.md)");
   if (*standing)
     if (auto good = check_restored(settings); !good)
       return std::unexpected(good.error());

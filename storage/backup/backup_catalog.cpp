@@ -4,6 +4,7 @@
 #include "storage/backup/bucket_reader.hpp"
 #include "storage/backup/old_backups.hpp"
 
+#include <format>
 #include <sys/stat.h>
 
 namespace signet::storage {
@@ -84,8 +85,12 @@ result<listed_backup> choose_backup_before(const std::string& location, wall_ms 
     for (auto each = all.rbegin(); each != all.rend(); ++each)
       if (each->is_complete && each->time <= time)
         return *each;
-    return fail_explained(ec::not_found,
-                          location + " has no complete backup from before that time; signet backups lists them");
+    const auto oldest = std::ranges::find_if(all, &listed_backup::is_complete);
+    const std::chrono::sys_time<std::chrono::milliseconds> earliest{
+        std::chrono::milliseconds{value(oldest == all.end() ? newest->time : oldest->time)}};
+    return fail_explained(
+        ec::not_found, std::format("{} has no complete backup from before that time; the earliest is --until {:%FT%T}Z",
+                                   location, earliest));
   });
 }
 

@@ -167,7 +167,7 @@ export class Outbox {
     this.#sendAgain(kept)
     return {
       changes: { ...this.#moveLane(to, tail), [`before/${to}`]: before },
-      error: new SignetError('gap', `The cluster has lost the messages ${lost} to ${to}, which it had accepted`, { to })
+      error: new SignetError('gap', `The cluster has lost the accepted messages ${lost} for the recipient ${to}`, { to })
     }
   }
 

@@ -27,6 +27,8 @@ class ReplayedSegments(Restoring):
         self.wait_until_safe()
         self.lose_disks()
         self.assertNotEqual(self.try_restore("--until", until.removesuffix("Z")).returncode, 0)
+        self.assertIn("in the future", self.try_restore("--until", "2200-01-01 00:00 +0100").stderr)
+        self.assertIn("the earliest is --until 20", self.try_restore("--until", "2001-01-01T00:00Z").stderr)
         (backup,) = self.backups()
         named = self.restore_all(source=backup["file"])
         self.assertEqual((named["segments"], named["index"]), (0, backup["index"]))

@@ -303,9 +303,8 @@ class Clients(Operating):
         self.restore(self.here / "old")
         self.serving(a)
         sent = self.try_talk("send", "--as", "alice", "--to", "bob", "new")
-        self.assertEqual(sent.returncode, 1)
-        self.assertIn("message 2 of an earlier command was not accepted (file_missing)", sent.stderr)
-        self.assertIn("1 accepted, 0 refused", sent.stderr)
+        self.assertEqual(sent.returncode, 0)
+        self.assertIn("to bob is lost, because the restored cluster refuses it (file_missing)", sent.stderr)
         self.assertEqual([each["text"] for each in self.talk("inbox", "--as", "bob")], ["kept"] * 3 + ["new"])
 
     def test_an_unsent_message_behind_a_lost_file_gets_no_new_link(self):
@@ -319,7 +318,7 @@ class Clients(Operating):
         self.talk("erase", "--as", "alice", "--index", by_link["index"], "--link", by_link["link"])
         self.restore(self.here / "old")
         self.serving(a)
-        self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
+        self.send("alice", "bob", "new")
         self.assertEqual(self.stored_inbox("bob"), ["first", "kept", "new"])
 
     def test_a_message_that_its_recipient_has_erased_gets_no_new_link(self):
@@ -332,7 +331,7 @@ class Clients(Operating):
         (self.here / "list").write_text(self.try_order("retention", "erasures").stdout)
         self.restore(self.here / "old", "--erasures", self.here / "list")
         self.serving(a)
-        self.assertIn("1 accepted, 0 refused", self.try_talk("send", "--as", "alice", "--to", "bob", "new").stderr)
+        self.send("alice", "bob", "new")
         self.assertEqual(self.stored_inbox("bob"), ["kept", "new"])
 
     def test_one_login_publishes_all_key_rotations_that_a_restore_has_rolled_back(self):

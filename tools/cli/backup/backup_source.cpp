@@ -83,8 +83,9 @@ result<backup_source> open_backup_source(const std::string& location, const std:
       local.and_then([&](const auto&) { return storage::backup_target::open(storage::location_of(*chosen)); });
   const bool has_record = directory && storage::has_recovery(*directory, local->manifest().cluster);
   if (has_record && passphrase_file.empty() && key_file_of(common).empty() && !is_terminal(0))
-    return fail(ec::configuration,
-                "an encrypted recovery record with later erasures is beside this backup; give --passphrase-file FILE");
+    return fail(ec::configuration, local->locked() ? "this backup is encrypted; give --passphrase-file FILE"
+                                                   : "an encrypted recovery record, which lists later erasures, is "
+                                                     "beside this backup; give --passphrase-file FILE");
   const bool needs_key = has_record || storage::s3::is_location(location) || (local && local->locked());
   auto key = needs_key ? read_backup_key(passphrase_file, common) : fail(ec::not_found);
   const auto* with = key ? &*key : nullptr;

@@ -123,7 +123,8 @@ int verify_newest_backup(const listing_flags& flags, const common_flags& common)
     return exit_refused;
   if (!common.json) {
     show_record(source->record, common);
-    std::cout << paint(colour::green, "verify OK") << "\n";
+    std::cout << paint(colour::green, "verify OK") << (source->later ? "  including the continuous backup" : "")
+              << "\n";
   }
   return exit_good;
 }

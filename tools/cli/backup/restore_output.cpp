@@ -131,7 +131,7 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
             << " signatures verified\n  head " << head_text(manifest) << "\n  from " << harmless(done.url)
             << (done.segments > 0 ? " and the continuous backup" : "") << "\n"
             << "Messages accepted after that time are not in this store. A client that still has them resends them "
-               "when it next writes to the same recipient; "
+               "when it connects; "
                "see docs/reference/restore-effects.md.\n"
             << "When it goes live, the cluster deletes what has expired (it is now "
             << utc_text(value(system_clock().wall())) << " by this machine's clock).\n";
@@ -141,11 +141,11 @@ int report_restore(const restore_flags& flags, const completed_restore& done, co
   if (is_given(done.erased))
     std::cout << "It also applies " << done.left.erasures << (done.left.erasures == 1 ? " erasure" : " erasures")
               << " and " << done.left.revocations << (done.left.revocations == 1 ? " revocation" : " revocations")
-              << " from the list. The list is current as of " << utc_text(value(done.erased.time))
-              << "; repeat any later erasure yourself.\n";
+              << " that the restored log lacks. The erasure list is current as of " << utc_text(value(done.erased.time))
+              << "; repeat any later erasure or ban yourself.\n";
   if (flags.new_keys && done.has_keys_in_backup && manifest.node == done.node)
     std::cout << "The backup holds this node's own keys, which a restore without --new-keys would use.\n";
-  if (has_peers && flags.config.empty())
+  if ((has_peers || !done.keeps_link_key) && flags.config.empty())
     std::cout << (done.keeps_link_key ? "the node keeps its link key, so cluster.conf should already have:"
                                       : "for cluster.conf, on every node:")
               << "\n  [nodes." << harmless(done.node) << "]\n  link_key = \"" << done.link_key.hex() << "\"\n";

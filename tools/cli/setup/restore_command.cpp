@@ -193,6 +193,7 @@ int restore_store(const restore_flags& flags, const backup_source& source, const
 
 /// A time without a zone is refused, because the machine's zone may not be the operator's.
 wall_ms read_restore_time(const std::string& given) {
+  constexpr std::chrono::minutes clock_difference_max{5};
   auto text = CLI::detail::to_lower(CLI::detail::trim_copy(given));
   if (text == "latest")
     return storage::newest_time;
@@ -200,13 +201,21 @@ wall_ms read_restore_time(const std::string& given) {
     if (text.ends_with(zone))
       text.replace(text.size() - zone.size(), zone.size(), "+00:00");
   std::ranges::replace(text, 't', ' ');
-  for (const auto* const format : {"%F %T %Ez", "%F %R %Ez"}) {
+  for (const auto* const format : {"%F %T %Ez", "%F %R %Ez", "%F %T %z", "%F %R %z"}) {
     std::istringstream in{text};
     std::chrono::sys_time<std::chrono::milliseconds> time;
-    if (in >> std::chrono::parse(format, time) && in.peek() == EOF && time.time_since_epoch().count() > 0)
-      return wall_ms{static_cast<std::uint64_t>(time.time_since_epoch().count())};
+    if (!(in >> std::chrono::parse(format, time)) || in.peek() != EOF || time.time_since_epoch().count() <= 0)
+      continue;
+    // A wrong day or zone would also restore what the operator wants to undo.
+    if (time > std::chrono::system_clock::now() + clock_difference_max)
+      throw CLI::ValidationError{"--until", "this time is in the future, because it is now " +
+                                                utc_text(value(system_clock().wall())) +
+                                                ". Check its day and zone, or give latest"};
+    return wall_ms{static_cast<std::uint64_t>(time.time_since_epoch().count())};
   }
-  throw CLI::ValidationError{"--until", "give a time with its zone, such as 2027-01-08T14:03:00Z, or latest"};
+  throw CLI::ValidationError{
+      "--until",
+      "give latest, or a valid date, time and zone in the form 2027-01-08T14:03:00Z or 2027-01-08T15:03+01:00"};
 }
 
 int restore(restore_flags flags, common_flags common) {

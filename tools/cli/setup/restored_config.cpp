@@ -137,10 +137,11 @@ status exchange_link_keys(const std::string& file, const node_settings& settings
         .transform_error([&](const error& why) {
           return why.code != ec::not_authorized
                      ? why
-                     : error{ec::configuration,
-                             "node " + nodes.front().name +
-                                 " is running, or is restoring another backup. Stop all nodes, and restore the "
-                                 "same backup on each. If the cluster has a leader, use signet cluster invite instead"};
+                     : error{ec::configuration, "node " + nodes.front().name +
+                                                    " is running, or is restoring another backup or to another time. "
+                                                    "Stop all nodes, and restore the "
+                                                    "same backup with the same --until on each. If the cluster has a "
+                                                    "leader, use signet cluster invite instead"};
         });
   const auto listener = parse_listener(settings.link_listener()).and_then(listen_at);
   if (!listener)
