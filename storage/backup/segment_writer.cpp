@@ -13,6 +13,7 @@
 
 #include <format>
 #include <set>
+#include <thread>
 
 namespace signet::storage {
 namespace {
@@ -26,25 +27,31 @@ public:
       : store_{store}, to_{to}, how_{how}, key_{std::move(key)}, done_{std::move(from)}, read_{done_.position.index} {}
 
   result<shipping_result> write() {
-    for (bool is_last = false; !is_last;) {
-      const auto read = read_next_part();
-      if (!read)
+    bytes records;
+    for (bool has_all_files = false; !has_all_files;) {
+      if (const auto read = read_log_into(records); !read)
         return std::unexpected(read.error());
       if (done_.needs_backup)
         return shipping_result{.needs_backup = true};
       if (read_ == done_.position.index)
         return done_;
-      is_last = read_ == manifest_.index;
-      if (const auto sent = is_last ? write_end(*read) : put({{backup_part_kind::log, *read}}, ".log"); !sent)
+      const auto sent =
+          read_ == manifest_.index
+              ? write_files()
+              : put({{backup_part_kind::log, std::exchange(records, {})}}, ".log").transform([] { return false; });
+      if (!sent)
         return std::unexpected(sent.error());
+      has_all_files = *sent;
     }
-    done_.position.index = read_;
-    return done_;
+    return write_end(records).transform([&] {
+      done_.position.index = read_;
+      return done_;
+    });
   }
 
 private:
   /// The last part is read in the transaction that gives the end, so no later entry has redacted any record.
-  result<bytes> read_next_part() {
+  status read_log_into(bytes& part) {
     const auto txn = store_.read();
     const auto applied = read_applied(txn);
     auto manifest = begin_manifest(txn, how_);
@@ -54,14 +61,13 @@ private:
       return fail(ec::unavailable, "the node has stopped");
     manifest_ = std::move(*manifest);
     manifest_.time = applied.last_time;
-    bytes part;
     for (const auto rows = txn.rows_so_far(); read_ < applied.index && part.size() < segment_part_bytes;) {
       const auto record = event_log::find(txn, next(read_));
       if (!record && !is_pruned(txn, next(read_)))
         return fail(ec::corrupt, "log record " + to_string(next(read_)) + " is missing; run signet verify");
       done_.needs_backup = !record;
       if (!record)
-        return part;
+        return {};
       if (redacted_by(*record) > applied.index)
         return fail(ec::overloaded, "this node has not caught up with its cluster");
       read_ = next(read_);
@@ -71,7 +77,11 @@ private:
     }
     if (has_moved_snapshot_ && read_ == applied.index)
       deleted_hashes_ = export_deleted_hashes(txn);
-    return part;
+    stored_files_.clear();
+    for (const auto& id : files_)
+      if (const auto row = find_file(txn, id); row && row->stored)
+        stored_files_.push_back(*row);
+    return {};
   }
 
   void note_entry(const read_txn& txn, std::optional<std::uint16_t> kind) {
@@ -89,19 +99,30 @@ private:
       has_moved_snapshot_ = has_moved_snapshot_ || command->what == retention_command::kind::base_snapshot;
   }
 
-  status write_files() {
-    std::vector<file_row> rows;
-    for (const auto& id : files_)
-      if (const auto row = find_file(store_.read(), id); row && row->stored)
-        rows.push_back(*row);
-    if (rows.empty())
-      return {};
+  /// Whether the segment can end here. If a file has been deleted meanwhile, the segment must include that entry, or
+  /// its restore would lack the file. One that other nodes have stored first may still be on its way to this one.
+  result<bool> write_files() {
+    constexpr int attempts_max = 12;
+    constexpr std::chrono::milliseconds pause{250};
+    if (stored_files_.empty())
+      return true;
     file_source files{store_, how_.data, how_.encrypted_by};
     const auto add = [&](bytes_view part) { return put({{backup_part_kind::files, part}}, ".files"); };
-    return pack_files(rows, files, add).transform([&](const std::vector<file_row>& missing) {
-      done_.needs_backup = std::ranges::any_of(
-          missing, [&](const file_row& row) { return find_file(store_.read(), row.name.id()).has_value(); });
-    });
+    const auto missing = pack_files(stored_files_, files, add);
+    if (!missing || missing->empty())
+      return missing.transform([](const auto&) { return true; });
+    const bool is_awaited = std::ranges::any_of(
+        *missing, [&](const file_row& row) { return find_file(store_.read(), row.name.id()).has_value(); });
+    if (++file_attempts_ == attempts_max) {
+      done_.needs_backup = is_awaited;
+      return true;
+    }
+    files_.clear();
+    for (const auto& each : *missing)
+      files_.insert(each.name.id());
+    if (is_awaited)
+      std::this_thread::sleep_for(pause);
+    return false;
   }
 
   status write_end(bytes_view records) {
@@ -110,8 +131,7 @@ private:
       return fail(ec::too_large, "too many rows have changed since the snapshot; the next full backup ends this");
     if (!deleted_hashes_.empty())
       parts.emplace_back(backup_part_kind::rows, deleted_hashes_);
-    return write_files().and_then(
-        [&] { return put(parts, std::format("-{}-{}.end", value(read_), value(manifest_.time))); });
+    return put(parts, std::format("-{}-{}.end", value(read_), value(manifest_.time)));
   }
 
   status put(const segment_parts& parts, const std::string& suffix) {
@@ -128,8 +148,10 @@ private:
   const data_key key_;
   shipping_result done_;
   log_index read_;
-  backup_manifest manifest_; // of the store when the last part was read
-  std::set<digest> files_;
+  backup_manifest manifest_;           // of the store when the last part was read
+  std::set<digest> files_;             // that are not uploaded yet
+  std::vector<file_row> stored_files_; // those of them that the store had when the last part was read
+  int file_attempts_ = 0;
   bool has_moved_snapshot_ = false;
   bytes deleted_hashes_;
   std::string prefix_;

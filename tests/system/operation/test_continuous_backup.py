@@ -1,7 +1,9 @@
 """The leader ships the log between full backups, and a restore replays it."""
+import threading
 import time
 import unittest
 
+from tests.system.bucket.fake_s3 import error
 from tests.system.operation.restoring import Restoring
 from tests.system.support.processes import wait_for
 
@@ -34,6 +36,38 @@ class ContinuousBackup(Restoring):
     def test_so_does_a_bucket(self):
         self.start_schedule(in_bucket=True)
         self.lose_everything_after_the_full_backup()
+
+    def test_a_segment_includes_the_deletion_of_a_file_that_it_could_no_longer_read(self):
+        self.start_schedule(in_bucket=True)
+        is_held, are_sent, is_uploading, are_deleted, has_ended = (threading.Event() for _ in range(5))
+
+        def intercept(request):
+            if request.method != "PUT" or "/log/" not in request.key:
+                return None
+            if has_ended.is_set():
+                return error(403, "AccessDenied")
+            is_held.set()
+            are_sent.wait(60)
+            if request.key.endswith(".files"):
+                is_uploading.set()
+                are_deleted.wait(60)
+            elif is_uploading.is_set():
+                has_ended.set()
+            return None
+
+        self.server.intercept = intercept
+        self.send("alice", "bob", "begins a segment")
+        self.assertTrue(is_held.wait(60))
+        for content in b"a", b"b":  # Each fills an object, so the second is read after the first has been uploaded.
+            self.send_attachment(content * (5 << 20))
+        shipped = self.logged("log_segment_uploaded")
+        are_sent.set()
+        self.assertTrue(is_uploading.wait(60))
+        self.talk("erase", "--as", "bob", "--inbox")
+        wait_for("the deletion", lambda: not any(each.is_file() for each in (self.node.data / "files").iterdir()))
+        are_deleted.set()
+        self.wait_for_log("log_segment_uploaded", shipped + 2)
+        self.assertEqual(self.restore_all()["missing_files"], [])
 
     def test_an_idle_cluster_uploads_nothing(self):
         self.start_schedule(in_bucket=True)
