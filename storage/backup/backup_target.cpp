@@ -1,9 +1,11 @@
 #include "storage/backup/backup_target.hpp"
 
 #include "messages/envelope/secret_file.hpp"
+#include "messages/util/descriptor.hpp"
 #include "messages/util/sync_directory.hpp"
 
 #include <cstring>
+#include <fcntl.h>
 #include <fstream>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -78,6 +80,9 @@ status backup_target::put(const std::string& name, bytes_view content) const {
   return sync_directory(directory_)
       .and_then([&] { return write_secret_file(file, content); })
       .and_then([&]() -> status {
+        // Nobody reads it soon, so it must not displace the store from the page cache.
+        if (const descriptor written{::open(file.c_str(), O_RDONLY | O_CLOEXEC)})
+          ::posix_fadvise(written.get(), 0, 0, POSIX_FADV_DONTNEED);
         // The service that owns the directory must be able to replace what root has written.
         struct stat owner {};
         if (::geteuid() == 0 && ::stat(directory_.c_str(), &owner) == 0 && owner.st_uid != 0)

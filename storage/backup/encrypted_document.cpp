@@ -1,20 +1,26 @@
 #include "storage/backup/encrypted_document.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 namespace signet::storage {
 
-bytes encrypt_document(std::string_view kind, bytes_view content, const data_key& key, const std::string& lock) {
-  const auto heading = std::string{kind} + "-v1\n";
-  auto out = to_bytes(as_bytes(heading + lock + "\n"));
-  append(out, key.encrypt(as_bytes(heading), content, system_random()));
-  return out;
+void encrypt_document(bytes& out, std::string_view kind, bytes_view content, const data_key& key,
+                      const std::string& lock) {
+  const auto heading = std::string{kind} + "-v1\n", start = heading + lock + "\n";
+  data_key::nonce once;
+  system_random().fill(once);
+  out.resize(start.size() + content.size() + data_key::box_overhead);
+  std::ranges::copy(as_bytes(start), out.begin());
+  key.encrypt(once, as_bytes(heading), content, out.data() + start.size());
 }
 
 result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with) {
   const auto key = data_key::generate(system_random());
   return with.lock(key, system_random()).transform([&](const std::string& lock) {
-    return encrypt_document(kind, content, key, lock);
+    bytes out;
+    encrypt_document(out, kind, content, key, lock);
+    return out;
   });
 }
 

@@ -9,8 +9,9 @@
 namespace signet::storage {
 
 result<bytes> encrypt_document(std::string_view kind, bytes_view content, const operator_key& with);
-/// Documents that share a key and its lock need only one derivation from a passphrase.
-bytes encrypt_document(std::string_view kind, bytes_view content, const data_key& key, const std::string& lock);
+/// Documents that share a key and its lock need only one derivation from a passphrase. It replaces `out`.
+void encrypt_document(bytes& out, std::string_view kind, bytes_view content, const data_key& key,
+                      const std::string& lock);
 
 using document_unlocker = std::function<result<data_key>(std::string_view lock)>;
 result<secret_bytes> decrypt_document(std::string_view kind, bytes_view document, const document_unlocker& unlock,

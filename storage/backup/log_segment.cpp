@@ -108,17 +108,18 @@ status delete_segments_before(const backup_target& in, const cluster_id& cluster
   });
 }
 
-bytes encode_segment_object(backup_manifest manifest, const segment_parts& parts, const data_key& key,
-                            const std::string& lock) {
+bytes_view segment_encoder::encode(backup_manifest manifest, const segment_parts& parts, const data_key& key,
+                                   const std::string& lock) {
   for (const auto& [kind, part] : parts)
     manifest.parts.push_back({kind, part.size(), {}});
   const auto text = to_text(manifest);
-  bytes content;
-  append_u32(content, static_cast<std::uint32_t>(text.size()));
-  append(content, as_bytes(text));
+  content_.clear();
+  append_u32(content_, static_cast<std::uint32_t>(text.size()));
+  append(content_, as_bytes(text));
   for (const auto part : parts | std::views::values)
-    append(content, part);
-  return encrypt_document(segment_kind, content, key, lock);
+    append(content_, part);
+  encrypt_document(object_, segment_kind, content_, key, lock);
+  return object_;
 }
 
 result<segment_object> read_segment_object(const backup_target& from, const std::string& name,

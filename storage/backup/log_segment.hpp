@@ -40,8 +40,15 @@ result<segment_chain> find_segment_chain(const backup_target& in, const backup_m
 status delete_segments_before(const backup_target& in, const cluster_id& cluster, wall_ms time);
 
 using segment_parts = std::vector<std::pair<backup_part_kind, bytes_view>>;
-bytes encode_segment_object(backup_manifest manifest, const segment_parts& parts, const data_key& key,
-                            const std::string& lock);
+/// It reuses its buffers, because new memory for each object costs more than the encryption.
+class segment_encoder {
+public:
+  /// The result is valid until the next call.
+  bytes_view encode(backup_manifest manifest, const segment_parts& parts, const data_key& key, const std::string& lock);
+
+private:
+  bytes content_, object_;
+};
 
 /// An object that has been read and authenticated.
 struct segment_object {

@@ -27,61 +27,78 @@ public:
       : store_{store}, to_{to}, how_{how}, key_{std::move(key)}, done_{std::move(from)}, read_{done_.position.index} {}
 
   result<shipping_result> write() {
-    bytes records;
-    for (bool has_all_files = false; !has_all_files;) {
-      if (const auto read = read_log_into(records); !read)
-        return std::unexpected(read.error());
+    for (bool is_complete = false; !is_complete;) {
+      const auto can_end = read_log();
+      if (!can_end)
+        return std::unexpected(can_end.error());
       if (done_.needs_backup)
         return shipping_result{.needs_backup = true};
       if (read_ == done_.position.index)
         return done_;
-      const auto sent =
-          read_ == manifest_.index
-              ? write_files()
-              : put({{backup_part_kind::log, std::exchange(records, {})}}, ".log").transform([] { return false; });
+      const auto sent = *can_end ? write_files() : write_full_part().transform([] { return false; });
       if (!sent)
         return std::unexpected(sent.error());
-      has_all_files = *sent;
+      is_complete = *sent;
     }
-    return write_end(records).transform([&] {
+    return write_end().transform([&] {
       done_.position.index = read_;
       return done_;
     });
   }
 
 private:
-  /// The last part is read in the transaction that gives the end, so no later entry has redacted any record.
-  status read_log_into(bytes& part) {
-    const auto txn = store_.read();
+  /// The segment aims at the end that the log had when it began, so that it ends although the log keeps growing. It
+  /// aims further only if it cannot end there.
+  status choose_end(const read_txn& txn) {
+    if (read_ < manifest_.index)
+      return {};
     const auto applied = read_applied(txn);
-    auto manifest = begin_manifest(txn, how_);
-    if (!manifest)
-      return std::unexpected(manifest.error());
-    if (manifest->index != applied.index)
-      return fail(ec::unavailable, "the node has stopped");
-    manifest_ = std::move(*manifest);
-    manifest_.time = applied.last_time;
-    for (const auto rows = txn.rows_so_far(); read_ < applied.index && part.size() < segment_part_bytes;) {
+    return begin_manifest(txn, how_).and_then([&](backup_manifest found) -> status {
+      if (found.index != applied.index)
+        return fail(ec::unavailable, "the node has stopped");
+      manifest_ = std::move(found);
+      manifest_.time = applied.last_time;
+      return {};
+    });
+  }
+
+  /// Reads until the part is full. Returns whether the segment can end here: no later entry has redacted a record.
+  result<bool> read_log() {
+    const auto txn = store_.read();
+    const auto applied = read_applied(txn).index;
+    if (const auto chosen = choose_end(txn); !chosen)
+      return std::unexpected(chosen.error());
+    for (const auto rows = txn.rows_so_far(); read_ < manifest_.index && records_.size() < segment_part_bytes;) {
       const auto record = event_log::find(txn, next(read_));
       if (!record && !is_pruned(txn, next(read_)))
         return fail(ec::corrupt, "log record " + to_string(next(read_)) + " is missing; run signet verify");
       done_.needs_backup = !record;
       if (!record)
-        return {};
-      if (redacted_by(*record) > applied.index)
+        return false;
+      last_redaction_ = std::max(last_redaction_, redacted_by(*record));
+      if (last_redaction_ > applied)
         return fail(ec::overloaded, "this node has not caught up with its cluster");
       read_ = next(read_);
-      append_to_log_part(part, *record);
+      append_to_log_part(records_, *record);
       note_entry(txn, record->type == 1 ? entry_kind_number(record->payload) : std::nullopt);
       txn.forget_rows(rows);
     }
-    if (has_moved_snapshot_ && read_ == applied.index)
+    if (read_ < manifest_.index || last_redaction_ > read_ || (has_moved_snapshot_ && read_ < applied))
+      return false;
+    if (has_moved_snapshot_)
       deleted_hashes_ = export_deleted_hashes(txn);
     stored_files_.clear();
     for (const auto& id : files_)
       if (const auto row = find_file(txn, id); row && row->stored)
         stored_files_.push_back(*row);
-    return {};
+    may_have_later_deletion_ = read_ < applied && stored_files_.size() < files_.size();
+    return true;
+  }
+
+  status write_full_part() {
+    if (records_.size() < segment_part_bytes)
+      return {};
+    return put({{backup_part_kind::log, records_}}, ".log").transform([&] { records_.clear(); });
   }
 
   void note_entry(const read_txn& txn, std::optional<std::uint16_t> kind) {
@@ -104,12 +121,12 @@ private:
   result<bool> write_files() {
     constexpr int attempts_max = 12;
     constexpr std::chrono::milliseconds pause{250};
-    if (stored_files_.empty())
+    if (files_.empty())
       return true;
     file_source files{store_, how_.data, how_.encrypted_by};
     const auto add = [&](bytes_view part) { return put({{backup_part_kind::files, part}}, ".files"); };
     const auto missing = pack_files(stored_files_, files, add);
-    if (!missing || missing->empty())
+    if (!missing || (missing->empty() && !may_have_later_deletion_))
       return missing.transform([](const auto&) { return true; });
     const bool is_awaited = std::ranges::any_of(
         *missing, [&](const file_row& row) { return find_file(store_.read(), row.name.id()).has_value(); });
@@ -125,8 +142,8 @@ private:
     return false;
   }
 
-  status write_end(bytes_view records) {
-    segment_parts parts{{backup_part_kind::log, records}};
+  status write_end() {
+    segment_parts parts{{backup_part_kind::log, records_}};
     if (deleted_hashes_.size() > backup_part_bytes_max)
       return fail(ec::too_large, "too many rows have changed since the snapshot; the next full backup ends this");
     if (!deleted_hashes_.empty())
@@ -137,7 +154,7 @@ private:
   status put(const segment_parts& parts, const std::string& suffix) {
     if (prefix_.empty())
       prefix_ = new_segment_prefix(manifest_, done_.position.index, how_.time.value_or(system_clock().wall()));
-    const auto object = encode_segment_object(manifest_, parts, key_, done_.position.lock);
+    const auto object = encoder_.encode(manifest_, parts, key_, done_.position.lock);
     done_.uploaded_bytes += object.size();
     return to_.put(prefix_ + std::to_string(objects_++) + suffix, object);
   }
@@ -148,9 +165,13 @@ private:
   const data_key key_;
   shipping_result done_;
   log_index read_;
-  backup_manifest manifest_;           // of the store when the last part was read
-  std::set<digest> files_;             // that are not uploaded yet
-  std::vector<file_row> stored_files_; // those of them that the store had when the last part was read
+  backup_manifest manifest_; // of the end at which the segment aims
+  log_index last_redaction_{};
+  bytes records_; // that are not uploaded yet
+  segment_encoder encoder_;
+  std::set<digest> files_;               // that are not uploaded yet
+  std::vector<file_row> stored_files_;   // those of them that the store had when the last part was read
+  bool may_have_later_deletion_ = false; // one of the others may have been deleted behind the end
   int file_attempts_ = 0;
   bool has_moved_snapshot_ = false;
   bytes deleted_hashes_;

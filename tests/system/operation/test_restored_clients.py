@@ -74,7 +74,9 @@ class RestoredClients(Restoring):
         self.talk("id", "publish", "latecomer")
         self.send("alice", "latecomer", "lost", "--privacy", "off")
         self.restore()
-        self.assertIn("cannot be resent now (not_for_here)", self.try_talk("inbox", "--as", "alice", "--wait", 0).stderr)
+        self.assertIn(
+            "cannot be resent now (not_for_here)", self.try_talk("inbox", "--as", "alice", "--wait", 0).stderr
+        )
         self.talk("id", "publish", "latecomer")
         self.send("alice", "latecomer", "next", "--privacy", "off")
         self.assertEqual(self.stored_inbox("latecomer"), ["lost", "next"])
