@@ -1,6 +1,7 @@
 #include "actors/admin/scheduled_command.hpp"
 
 #include "messages/util/json_input.hpp"
+#include "messages/util/parent_process.hpp"
 #include "messages/util/test_values.hpp"
 #include "storage/setup/bucket_variables.hpp"
 
@@ -30,6 +31,7 @@ void scheduled_command::start(std::vector<std::string> words, const node_setting
     words.push_back("--key-file=" + settings.storage.key_file);
   auto variables = bucket_variables(settings.s3);
   variables.insert_range(more_variables);
+  variables[parent_variable] = std::to_string(::getpid());
   if (const auto started = child_.start("/proc/self/exe", std::move(words), variables); !started)
     take_failure(started.error().context, settings.backup, now);
 }

@@ -1,4 +1,7 @@
 """The leader ships the log between full backups, and a restore replays it."""
+import os
+import pathlib
+import select
 import threading
 import time
 import unittest
@@ -68,6 +71,29 @@ class ContinuousBackup(Restoring):
         are_deleted.set()
         self.wait_for_log("log_segment_uploaded", shipped + 2)
         self.assertEqual(self.restore_all()["missing_files"], [])
+
+    def test_an_upload_ends_with_its_node(self):
+        self.start_schedule(in_bucket=True)
+        is_uploading, has_ended = threading.Event(), threading.Event()
+        self.addCleanup(has_ended.set)
+
+        def hold_segments(request):
+            if request.method == "PUT" and "/log/" in request.key:
+                is_uploading.set()
+                has_ended.wait(120)
+
+        self.server.intercept = hold_segments
+        self.send("alice", "bob", "begins a segment")
+        self.assertTrue(is_uploading.wait(60))
+        threads = pathlib.Path(f"/proc/{self.node.process.pid}/task").iterdir()
+        children = [
+            os.pidfd_open(int(each)) for thread in threads for each in (thread / "children").read_text().split()
+        ]
+        self.assertTrue(children)
+        self.node.kill()
+        for each in children:
+            self.addCleanup(os.close, each)
+            self.assertTrue(select.select([each], [], [], 10)[0])
 
     def test_an_idle_cluster_uploads_nothing(self):
         self.start_schedule(in_bucket=True)
