@@ -56,8 +56,8 @@ status lost_messages::repair_all(client& node, const open_lane& open) const {
       if (is_about_contents(said.line.outcome.code))
         warn_(std::format("message {} to {} is lost, because the restored cluster refuses it ({})",
                           said.message.link.hex(), where_.name_of(recipient), name(said.line.outcome.code)));
-      if (on_outcome_)
-        on_outcome_(recipient, said);
+      if (report_.on_outcome)
+        report_.on_outcome(recipient, said);
     };
     lane_delivery loaded{{where_, between, node.node().cluster}, on_outcome, warn_};
     const bool is_open = open.lane != nullptr && open.recipient == recipient;
@@ -80,8 +80,12 @@ status lost_messages::repair_lane(client& node, const permalink& recipient, lane
   const auto lost = std::format("a restore of the cluster has lost the last {} to {}",
                                 count_messages(accepted - value(end->n)), where_.name_of(recipient));
   if (!lane.has_taken(next(end->n))) {
-    warn_(std::format("{} (numbers {} to {}), which this home cannot resend; send again what is still needed", lost,
-                      value(next(end->n)), accepted));
+    const auto text =
+        std::format("{} (numbers {} to {}), which this home cannot resend; send again what is still needed", lost,
+                    value(next(end->n)), accepted);
+    warn_(text);
+    if (report_.on_loss)
+      report_.on_loss(recipient, text);
     return lane.continue_after(*end);
   }
   // A waiting message gets its present keys first. It is then refused with gap, which makes the lane go back and warn.

@@ -10,16 +10,21 @@ namespace signet::client_core {
 
 class lost_messages {
 public:
-  using outcome_handler = std::function<void(const permalink& recipient, const message_outcome&)>;
+  /// Each may be null.
+  struct handlers {
+    std::function<void(const permalink& recipient, const message_outcome&)> on_outcome{};
+    /// Gets the text of the warning about messages that cannot be resent.
+    std::function<void(const permalink& recipient, const std::string&)> on_loss{};
+  };
   /// A lane that the caller has loaded, and delivers next.
   struct open_lane {
     permalink recipient;
     lane_delivery* lane = nullptr;
   };
 
-  /// The references must outlive this object. `on_outcome` may be null.
-  lost_messages(const home& where, const own_identity& who, warning_handler warn, outcome_handler on_outcome = {})
-      : where_{where}, who_{who}, warn_{std::move(warn)}, on_outcome_{std::move(on_outcome)} {}
+  /// The references must outlive this object.
+  lost_messages(const home& where, const own_identity& who, warning_handler warn, handlers report)
+      : where_{where}, who_{who}, warn_{std::move(warn)}, report_{std::move(report)} {}
 
   /// Sends the lost messages again that the home still has, and warns of the others. Their lanes continue at the
   /// cluster's numbers. Call it once for each connection, before the connection sends or subscribes to the inbox.
@@ -38,7 +43,7 @@ private:
   const home& where_;
   const own_identity& who_;
   warning_handler warn_;
-  outcome_handler on_outcome_;
+  handlers report_;
 };
 
 } // namespace signet::client_core

@@ -64,7 +64,10 @@ status outbox::prepare(client& node, const lost_messages::open_lane& open) {
     if (auto settled = final_receipt(said, recipient))
       settled_.push_back(std::move(*settled));
   };
-  const lost_messages lost{where_, who_, warn_, on_outcome};
+  const auto on_loss = [&](const permalink& recipient, const std::string& text) {
+    settled_.push_back({send_status::refused, recipient.hex(), {}, false, "gap: " + text});
+  };
+  const lost_messages lost{where_, who_, warn_, {on_outcome, on_loss}};
   return node.subscribe({receipts_topic})
       .and_then([&] { return announce_for_privacy(where_, who_, node, privacy_); })
       .and_then([&] { return open.lane != nullptr ? lost.repair_locked(node, open) : lost.repair(node); })

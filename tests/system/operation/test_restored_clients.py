@@ -92,6 +92,8 @@ class RestoredClients(Restoring):
 
         self.assertEqual(sender.ask("send", him, "next")[0][0], "accepted")
         self.assertEqual((self.stored_inbox("bob"), self.stored_inbox("him")), (["from-sender"], ["next"]))
+        (refused,) = (" ".join(each) for each in sender.ask("flush") if each[0] == "refused")
+        self.assertRegex(refused, r"gap: a restore .* \(numbers 1 to 300\)")
         self.send("alice", reader.id, "hello", "--privacy", "off")
         self.assertEqual(reader.ask("receive", 1)[0][0], "hello")
         self.assertEqual(self.stored_inbox("bob"), ["from-sender", "from-reader"])

@@ -63,7 +63,7 @@ private:
 
   /// Reads on one connection until the command is over.
   status read(client& node) {
-    auto reader = lost_messages{where_, who_, print_warning}.repair(node).and_then([&] {
+    auto reader = lost_messages{where_, who_, print_warning, {}}.repair(node).and_then([&] {
       return inbox_reader::subscribe(where_, who_, node,
                                      {.announces_key = flags_.privacy != "off", .from = out_.resume(), .warn = print_warning});
     });

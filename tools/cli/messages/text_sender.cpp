@@ -44,7 +44,7 @@ status text_sender::with_node(const std::function<status(client&)>& work, lane_d
         return subscribed;
       if (flags_.privacy != "off")
         try_announce_encryption_key(where_, between_.who, node, print_warning);
-      const lost_messages lost{where_, between_.who, print_warning};
+      const lost_messages lost{where_, between_.who, print_warning, {}};
       if (auto repaired = lost.repair_locked(node, {between_.recipient, lane}); !repaired)
         return repaired;
       subscribed_generation_ = connection_.generation();
