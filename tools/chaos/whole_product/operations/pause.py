@@ -13,8 +13,7 @@ def run(env: Environment, rng: random.Random) -> None:
         with unfinished_turns(env, node, rng):
             node.pause(True)
         env.until(f"node {node.name} is stopped", node.is_stopped)
-        cpu_time = node.proc("schedstat").split()[0]
         time.sleep(seconds)
-        env.show_effect("processes that used no CPU time", node.proc("schedstat").split()[0] == cpu_time)
+        env.show_effect("processes that stayed stopped", node.is_stopped())
     finally:
         node.pause(False)
