@@ -99,7 +99,7 @@ def wait_for_random_moment(env: Environment, rng: random.Random, location: str) 
     until = env.now() + rng.uniform(5, 50)
     while True:
         asked = env.now()
-        status = env.until("the status of the leader", lambda: env.leader().status())
+        status: Json = env.until("the status of the leader", lambda: env.leader().status())
         applied_at[env.now()] = status["replica"]["applied_index"]
         if (age := status["backup_safe_age_s"]) > UNSAFE_S_MAX:
             raise Finding("backup-behind", f"the continuous backup is {age} s behind the log")
