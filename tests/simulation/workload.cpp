@@ -14,6 +14,8 @@
 #include "tests/simulation/shop.hpp"
 #include "tests/support/bot_turns.hpp"
 
+#include <format>
+
 namespace signet::simulation {
 
 using namespace storage;
@@ -308,7 +310,17 @@ std::optional<std::string> workload::find_unfinished(const read_txn& txn) const 
     return name_ + " has not read all messages";
   if (!read_pending_erasures(txn).empty())
     return "an erasure has not finished";
-  for (const auto where : {table::mail::ref, table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref,
+  std::optional<std::string> mail;
+  scan<table::mail>(txn, identity().id().view(), [&](const mail_key& key, const mail_row& row) {
+    if (key.bot == identity().id())
+      mail = std::format("{} has unread mail of kind {} from entry {} for {} ({})", name_,
+                         std::to_underlying(row.head.what), value(key.place.index),
+                         find_actor_name(txn, key.bot, row.to), row.to.hex().substr(0, 8));
+    return false;
+  });
+  if (mail)
+    return mail;
+  for (const auto where : {table::dead_letters::ref, table::invocations::ref, table::begun_turns::ref,
                            table::bot_timers::ref, table::bot_timer_names::ref})
     if (txn.last_with_prefix(where, identity().id().view()))
       return name_ + " has rows in the table " + std::string{where.name};

@@ -53,9 +53,9 @@ void bot_hosts::begin_if_due(std::uint64_t host, const permalink& user, bool is_
   if (found == nullptr)
     return;
   found->state.dequeue(context_.now.steady);
-  if (found->is_isolated() != is_isolated)
-    queue_.enqueue(user, *found);
-  else if (found->may_run(context_) && !is_at_work(user))
+  if (found->is_isolated() != is_isolated || !found->may_run(context_))
+    queue_.update(user);
+  else if (!is_at_work(user))
     begin_turn(host, user, *found);
 }
 
@@ -105,7 +105,7 @@ void bot_hosts::run(std::uint64_t host, turn_in_progress what, loaded_conversati
   order.cpu_ms_max = has_reduced_limits(host) ? limits_.reduced_cpu_ms() : 0;
   if (!add_journal(queue_, what, order)) {
     where.state.end_run();
-    return queue_.enqueue(user, where);
+    return queue_.update(user);
   }
   here.expected_ms += work.expected_ms;
   context_.orders.emplace_back(std::move(order));
@@ -143,14 +143,14 @@ void bot_hosts::on(bot_turn_ended&& event) {
   if (found == nullptr)
     return;
   if (!found->state.is_running(event.result.id))
-    return queue_.enqueue(turn.user, *found);
+    return queue_.update(turn.user);
   found->state.end_run();
   if (is_out_of_memory) {
     found->isolate();
     limits_.reduce();
   }
   if (is_ended_by_erasure(context_, queue_, *found, begun))
-    return queue_.enqueue(turn.user, *found);
+    return queue_.update(turn.user);
 
   if (event.result.needs_journal && begun.is_from_cache)
     return run(event.host, std::move(begun), *found);
@@ -332,7 +332,7 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
     if (found == nullptr)
       continue;
     if (!found->state.is_running(turn_id)) {
-      queue_.enqueue(turn.user, *found);
+      queue_.update(turn.user);
       continue;
     }
     found->state.end_run();
@@ -346,7 +346,7 @@ void bot_hosts::lose_host(std::uint64_t id, const std::string& why, fault whose)
              turn.begun.turn.outside != found->ahead.outside)
       queue_.run_again(turn.begun); // it keeps its results
     else
-      queue_.enqueue(turn.user, *found);
+      queue_.update(turn.user);
   }
 }
 

@@ -63,7 +63,7 @@ void turn_requests::on(bot_fetched&& event) {
     return;
   where->state.end_run();
   if (is_ended_by_erasure(context_, queue_, *where, turn.what))
-    return queue_.enqueue(turn.what.turn.user, *where);
+    return queue_.update(turn.what.turn.user);
   if (has_won || !turn.failed)
     return queue_.run_again(std::move(turn.what));
   where->retries.not_before = context_.now.steady + std::min(turn.retry_after_ms, retry_after_ms_max);

@@ -11,6 +11,7 @@
 #include "storage/views/bots.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace signet {
@@ -32,6 +33,12 @@ bot_turn checkpoint_of(const bot_turn& turn) {
   return record;
 }
 
+/// Nothing would unload it, so its kind would have one place less for good.
+[[maybe_unused]] bool holds_place_without_work(const loaded_conversation& what) {
+  return what.admission.is_counted && what.tasks.empty() && !what.resumption && what.unwritten == 0 &&
+         !what.state.is_queued() && !what.state.is_running();
+}
+
 void count_durable_turn(const ended_turn& durable, bot_picture& counts) {
   counts.messages += durable.messages.size();
   for (const auto& mail : durable.turn.mail)
@@ -44,8 +51,7 @@ void count_durable_turn(const ended_turn& durable, bot_picture& counts) {
 
 void conversation_queue::step() {
   while (const auto user = retries_.take_due())
-    if (auto* found = find(*user))
-      enqueue(*user, *found);
+    update(*user);
   finder_.step();
 }
 
@@ -468,6 +474,7 @@ void conversation_queue::show(bot_picture& out) const {
   out.unwritten = ended().size();
   out.backing_off = retries_.size();
   out.restless = loops_.find_looping();
+  assert(std::ranges::none_of(conversations_ | std::views::values, holds_place_without_work));
   for (const auto& [user, each] : conversations_)
     if (const auto& service = each.retries.outage;
         !service.empty() && (out.outages.size() < reported_outages_max || out.outages.contains(service)))

@@ -63,8 +63,6 @@ public:
   /// Null: this run no longer counts.
   loaded_conversation* find_running(const permalink& user, std::uint64_t run);
   bool takes_more() const { return !unwritten_.is_full(); }
-  /// Adds the conversation to a ready queue if it can run.
-  void enqueue(const permalink& user, loaded_conversation& what);
   /// The cause of the turn that is about to start.
   const bot_cause& choose_task(const permalink& user, loaded_conversation& what);
   row_scan rows_of(const permalink& user) const { return unwritten_.rows_of(user); }
@@ -101,6 +99,8 @@ public:
   void show(bot_picture& out) const;
 
 private:
+  /// Adds the conversation to a ready queue if it can run. Otherwise it keeps its place in memory until update().
+  void enqueue(const permalink& user, loaded_conversation& what);
   using conversation_map = std::unordered_map<permalink, loaded_conversation, id_hash>;
 
   void add_task(const permalink& user, bot_cause cause) override;
