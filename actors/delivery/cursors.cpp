@@ -7,7 +7,7 @@ namespace signet {
 namespace {
 using namespace std::chrono_literals;
 // Long enough to gather what a busy reader acknowledges, short enough that a crash redelivers little.
-constexpr auto gather_for = 50ms;
+constexpr auto gather_for = 100ms;
 constexpr auto propose_timeout = 10s;
 constexpr std::size_t cursors_per_entry_max = 4'096;
 } // namespace

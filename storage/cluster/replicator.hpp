@@ -30,7 +30,8 @@
 namespace signet::storage {
 
 /// How long a leader waits for entries that could carry the commit index to a follower where nobody waits for it.
-inline constexpr std::uint64_t commit_notice_delay_ms = 10;
+/// Under steady traffic its timer expires without effect, and each time costs three wake-ups.
+inline constexpr std::uint64_t commit_notice_delay_ms = 25;
 
 struct replicator_options {
   replica_options store;  ///< consensus.self may be 0: whoever the store says
