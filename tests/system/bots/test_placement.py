@@ -86,8 +86,11 @@ class Placement(Operating):
         return [(each["node"], each["line"]) for each in node.bot_log("mill") if each["line"].startswith("begins")]
 
     def begin_slow_turn(self, node: Member) -> None:
-        actors = lines(self.signet("actor", "list", "mill", "--data", node.data, "--json"))
-        key = int(next(each["actor"] for each in actors if each["node"] == node.name).partition("/")[2])
+        def find_actors() -> list[str]:
+            actors = lines(self.signet("actor", "list", "mill", "--data", node.data, "--json"))
+            return [each["actor"] for each in actors if each.get("node") == node.name]
+
+        key = int(wait_for(f"an actor on {node.name}", find_actors)[0].partition("/")[2])
         before = len(self.beginnings(self.node))
         self.send("alice", "mill", f"slow {key}")
         self.expect("slow", key)

@@ -105,7 +105,8 @@ class CommitPath(Visited):
             self.assertEqual(len(self.attach(node, author.identity).messages(1)), 1)
 
     def test_erased_bytes_cannot_be_recovered_from_the_tail(self):
-        with Cluster("a", variables=NO_PERIODIC_COMMIT) as cluster:
+        # A periodic commit destroys the keys of erased rows, so it is only postponed here.
+        with Cluster("a", variables={"SIGNET_TEST_COMMIT_MS": "4000"}) as cluster:
             node = cluster.leader()
             author = self.send_mark(node)
             earlier = (node.data / "data.mdb").read_bytes(), read_tail(node.data)

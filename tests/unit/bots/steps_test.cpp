@@ -202,6 +202,22 @@ BOOST_AUTO_TEST_CASE(a_step_outlasts_the_turn_timeout_a_deployment_and_a_crash_o
   BOOST_TEST(texts(0) == lines{"a"});
 }
 
+BOOST_AUTO_TEST_CASE(a_lost_run_frees_the_place_that_the_search_for_its_outcome_needs) {
+  crash();
+  start({.conversations_max = 1});
+  says(0, "ab");
+  finish('a');
+  feed(std::move(attempts.extract('b').mapped()));
+  while (write_one()) {
+  }
+  const auto host = std::ranges::find_if(hosts, [](const auto& each) { return !each.second.waiting.empty(); });
+  BOOST_REQUIRE(host != hosts.end());
+  feed(bot_changed{}); // the outcome is now only in the store
+  feed(bot_host_ended{hosts.extract(host).key(), "it has not started", false});
+  advance(60'000);
+  BOOST_TEST(texts(0) == lines{"ab"});
+}
+
 BOOST_AUTO_TEST_CASE(the_process_of_a_step_that_does_not_stop_ends_after_its_other_steps) {
   says(0, "a");
   says(1, "b");
