@@ -32,8 +32,8 @@ set_tests_properties(simulation_seeds PROPERTIES COST 100)
 # nothing, a removal that held up the recoveries it was waiting for, a displaced runner that started a step, a call that had paid and
 # was refused after an upgrade, a schedule that destroyed a majority of the disks between a restore and the first start, a dead letter that
 # ran forward after its cancellation had failed, a step that ran out of retries during an upgrade, a displaced runner that sent a request
-# again from another release.
-signet_add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,30,32,60,89,143,151,202,255,445,552,806,990,1111,1634,1755,2163,3509,7054,9130,10543,13808,25253,27279,201178,156739547)
+# again from another release, a sleep that ended early under a new leader.
+signet_add_test(NAME simulation_kept_seeds COMMAND simulation --list 5,15,30,32,60,89,143,151,202,255,445,552,806,990,1111,1634,1755,2163,3509,7054,9130,10543,13808,25253,27279,41051,201178,156739547)
 signet_add_test(NAME simulation_a_run_is_a_function_of_its_seed COMMAND simulation --same 1..${same})
 signet_add_test(NAME simulation_scenarios COMMAND simulation --scenarios)
 set_tests_properties(simulation_seeds simulation_kept_seeds simulation_a_run_is_a_function_of_its_seed simulation_scenarios PROPERTIES TIMEOUT 600)

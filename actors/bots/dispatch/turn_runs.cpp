@@ -98,7 +98,8 @@ void bot_hosts::begin_turn(std::uint64_t host, const permalink& user, loaded_con
   turn.attempt = where.ahead.attempts + 1;
   turn.cause = queue_.choose_task(user, where);
   turn.release = hosts_[host].release;
-  turn.now = context_.now.wall;
+  // A failed attempt binds its timer, which an earlier leader with a faster clock may have found due.
+  turn.now = where.is_bound() && is_timer(turn.cause) ? std::max(context_.now.wall, turn.cause.due) : context_.now.wall;
   context_.random.fill(turn.seed.raw);
   turn.outside = where.ahead.outside;
   if (turn.cause.letter != 0 && where.ahead.attempts == 0) {
