@@ -135,7 +135,8 @@ def verify(env: Environment, node: Node) -> None:
                 f"node {node.name}: {done.stdout}{done.stderr}",
             )
 
-    env.eventually(once)
+    # The cluster may delete an object of the bucket that the stopped node still lists, and that attempt takes long.
+    env.eventually(once, 120)
 
 
 def check_all(env: Environment, includes_offline_reader: bool) -> None:
