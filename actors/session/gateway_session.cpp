@@ -110,7 +110,9 @@ void gateway_session::end(channel_map::iterator which) {
 
 void gateway_session::check() {
   const bool is_authorized = std::ranges::contains(storage::read_gateways(services_->disk->read()), key_);
-  if (!is_authorized || services_->clock->steady() > last_heard_ + gateway_silence_ms_max)
+  const bool is_silent = services_->clock->steady() > last_heard_ + gateway_silence_ms_max;
+  // A node that stops closes the link without link_lost, and then waits for this actor.
+  if (!is_authorized || is_silent || output_->link->is_closed())
     return self_->quit();
   std::erase_if(channels_, [](const auto& each) { return each.second.link->is_closed(); });
   self_->delayed_send(self_, gateway_check_period, status_asked{});

@@ -3,6 +3,7 @@
 import csv
 import pathlib
 import re
+import signal
 import unittest
 
 from tests.system.gateway.gateway_fixture import Account, Gateway, Node, lines
@@ -142,6 +143,19 @@ class Budget(unittest.TestCase):
         gateway.command("member", "remove-gateway", key, "--data", node.data)
         publish_from_all()
         gateway.wait_for_log(f"signet member add-gateway {key}")
+
+    def test_a_node_stops_while_an_authorized_gateway_is_connected(self):
+        node = self.enterContext(Node())
+        gateway = Gateway(node, [node.url])
+        self.addCleanup(gateway.shut_down)
+        gateway.command("member", "add-gateway", node.signet("gateway", "key").stdout.strip(), "--data", node.data)
+        account = gateway.add_account("device", "--allow", "*")
+        gateway.start()
+        device = Device(gateway.ports["mqtt"], account)
+        self.addCleanup(device.close)
+        device.start_publish("to/device", b"1")
+        self.assertEqual(device.receive()["code"], 0)
+        self.assertEqual(node.end(signal.SIGTERM, 20), 0)  # a silent gateway is dropped only after 30 s
 
 
 if __name__ == "__main__":

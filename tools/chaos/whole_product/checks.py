@@ -124,7 +124,8 @@ def verify(env: Environment, node: Node) -> None:
     """Stops the node for `signet verify`. A file that was damaged gets some time to be fetched again."""
 
     def once() -> None:
-        node.stop()
+        if node.stop() != 0:
+            env.findings.append(Finding("stop-fails", f"node {node.name} has not exited with 0 after SIGTERM"))
         done = node.signet("verify", node.data, check=False)
         node.start()
         env.settle()
