@@ -208,6 +208,8 @@ BOOST_AUTO_TEST_CASE(a_lost_run_frees_the_place_that_the_search_for_its_outcome_
   says(0, "ab");
   finish('a');
   feed(std::move(attempts.extract('b').mapped()));
+  pass(100); // the record of the outcome waits so long for its turn
+  feed(bot_tick{});
   while (write_one()) {
   }
   const auto host = std::ranges::find_if(hosts, [](const auto& each) { return !each.second.waiting.empty(); });
