@@ -208,7 +208,7 @@ BOOST_AUTO_TEST_CASE(a_lost_run_frees_the_place_that_the_search_for_its_outcome_
   says(0, "ab");
   finish('a');
   feed(std::move(attempts.extract('b').mapped()));
-  pass(100); // the record of the outcome waits so long for its turn
+  pass(100); // until then, the outcome is not written
   feed(bot_tick{});
   while (write_one()) {
   }
