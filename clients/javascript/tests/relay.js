@@ -2,10 +2,13 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 
-/** Carries `rate` bytes a second each way, `delayMs` later. `cut()` makes it swallow everything; `up` counts what clients have sent. */
+/**
+ * Carries `rate` bytes a second each way, `delayMs` later. `cut()` makes it swallow everything; `up` counts what clients have sent.
+ * It refuses further connections once it has accepted `connectionsMax`.
+ */
 export async function relay(to, rate, { seed = 1, delayMs = 0, jitter = 1 } = {}) {
   const sockets = new Set()
-  const link = { up: 0, connections: 0, isCut: false }
+  const link = { up: 0, connections: 0, connectionsMax: Infinity, isCut: false }
   let isDown = false
   const chance = () => (seed = (seed * 48271) % 2147483647) / 2147483647
   function carry(from, into, isUp) {
@@ -39,7 +42,7 @@ export async function relay(to, rate, { seed = 1, delayMs = 0, jitter = 1 } = {}
       })
   }
   const server = createServer((client) => {
-    if (isDown) return client.destroy()
+    if (isDown || link.connections >= link.connectionsMax) return client.destroy()
     ++link.connections
     const node = connect(new URL(to).port, '127.0.0.1')
     carry(client, node, true)
