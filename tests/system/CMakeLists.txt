@@ -88,7 +88,7 @@ signet_system_test(javascript_request_cost 120 COMMAND "${javascript_tests}" sys
 set_tests_properties(system_javascript_request_cost PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
-foreach(name IN ITEMS admins app-support devices dropped-notes early-handover expired-changes former-admins key-requests late-keys late-readers late-requests lifetimes lost-connections missed-changes outcomes own-unsends paged push recovery-restore repeated-posts restore reused-numbers room-removal sharing)
+foreach(name IN ITEMS admins app-support devices dropped-notes early-handover expired-changes former-admins interrupted-joins key-requests late-keys late-readers late-requests lifetimes lost-connections missed-changes outcomes own-unsends paged push recovery-restore repeated-posts restore reused-numbers room-removal sharing)
   signet_system_test(javascript_${name} 900 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()

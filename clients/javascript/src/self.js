@@ -23,6 +23,7 @@ const pairOf = (/** @type {string} */ seed) => keyPair(unhex(seed))
  *   update       the seed of the update key, if this device has it
  *   mayBeEqual   Stored data: absent if a client of 0.1.0 has made the identity
  *   entry        the seed of an invitation or a recovery key, which logs in until this device's own key is published; then `spent` is removed
+ *   abandoned    the keys of earlier attempts to join with another entry, which may have been published; they are removed
  *   joined       of a later device: {as: the key that it joined with, handed: position up to which history is handed over, old: end of the inbox then,
  *                read: how far other devices had read, entered: end of the inbox when its own key was published, expectsHistory,
  *                expires: of its invitation, until that has been used}
@@ -73,14 +74,20 @@ export class Self {
       (existing?.entry
         ? existing.entry !== given.identity.entry
         : existing?.joined?.expires && existing.joined.as !== given.identity.joined.as)
+    if (isAnotherTry && existing.entry && existing.permalink === given.identity.permalink)
+      Object.assign(given.identity, {
+        abandoned: [...(existing.abandoned ?? []), hex(pairOf(existing.seeds[0]).publicKey)]
+      })
     if (!existing || isAnotherTry) await state.save(given || this.#create(profile ?? ''))
     this.stored = state.get('identity')
     this.permalink = this.stored.permalink
     this.pair = pairOf(this.stored.seeds[0])
     this.key = hex(this.pair.publicKey)
     if (given && given.identity.permalink !== this.permalink)
-      throw wrong(
-        `The store holds ${this.permalink}, the ${recoveryKey ? 'recovery key' : 'invitation'} is for another identity`
+      throw new SignetError(
+        'invalid_argument',
+        `The store holds ${this.permalink}, the ${recoveryKey ? 'recovery key' : 'invitation'} is for another identity`,
+        { reason: 'other_identity' }
       )
     if (existing && !isAnotherTry && recoveryKey) {
       // A store from a backup lacks later keys. A recovery key with history opens what was sent to them.
@@ -251,13 +258,16 @@ export class Self {
 
   /** Publishes pending identity changes. Runs on each connection. @param {Connection} connection */
   async settle(connection) {
-    const { spent, joined } = this.stored
+    const { spent, joined, abandoned } = this.stored
     if (joined && joined.entered === undefined)
       await this.keep({ joined: { ...joined, entered: this.#parts.readers.inboxEnd, expires: undefined } })
     if (spent) {
       if ((await this.newest(connection)).devices.includes(spent)) await this.change(connection, { remove: spent })
       await this.keep({ spent: undefined })
     }
+    for (const key of abandoned ?? [])
+      if ((await this.newest(connection)).devices.includes(key)) await this.change(connection, { remove: key })
+    if (abandoned) await this.keep({ abandoned: undefined })
     await this.#publishAgain(connection)
     await this.publishProfile(connection)
     // This publishes versions of other devices that a restore of the cluster has lost. Those devices cannot log in without them.

@@ -426,7 +426,7 @@ export class SignetError extends Error {
   /** With the code `quota`: which one, and when it works again or is worth another try. */
   readonly quota?: 'messages_per_day' | 'bytes_per_day' | 'inbox_bytes'
   readonly retryAt?: Date
-  /** With `unreadable` and `not_private`: why. */
+  /** With `unreadable` and `not_private`: why. With `invalid_argument`, `other_identity` means that the store belongs to another identity. */
   readonly reason?: string
   /** With `handler_failed`: stops trying, and continues with the next message. */
   readonly setAside?: () => void
