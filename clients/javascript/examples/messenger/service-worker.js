@@ -6,6 +6,9 @@ import { options } from './options.js'
 
 /** @type {any} */
 const worker = globalThis
+/** A browser stops a worker that takes too long for a push. */
+const readingMsMax = 10000
+const generalTag = 'any'
 
 /** Resolves with the number of notifications. @param {Signet} me */
 async function showUnread(me) {
@@ -33,18 +36,28 @@ async function showUnread(me) {
   return chats.length
 }
 
-/** @param {boolean} isPush browsers expect a notification for every push */
-async function notify(isPush) {
-  let count = 0
+/** Resolves with the number of notifications, which is 0 after a failure. */
+async function readInbox() {
   try {
-    const me = await Signet.open({ ...options, create: false, timeoutMs: 10000 })
-    count = await showUnread(me).finally(() => me.close())
+    const me = await Signet.open({ ...options, create: false, timeoutMs: readingMsMax })
+    return await showUnread(me).finally(() => me.close())
   } catch (error) {
     console.warn(error)
+    return 0
   }
-  const isInUse = (await tabs()).some(({ focused }) => focused)
-  if (isPush && count === 0 && !isInUse)
-    await worker.registration.showNotification('Signet messenger', { body: 'You may have new messages.', tag: 'any' })
+}
+
+/** Safari ends a subscription whose pushes show no notification, even if the app has the focus or everything has been read. */
+async function handlePush() {
+  const reading = readInbox()
+  const timeout = new Promise((resolve) => setTimeout(resolve, readingMsMax, 0))
+  if ((await Promise.any([reading, timeout])) === 0)
+    await worker.registration.showNotification('Signet messenger', {
+      body: 'You may have new messages.',
+      tag: generalTag,
+      icon: 'icon.svg'
+    })
+  await reading
 }
 
 /** @returns {Promise<any[]>} */
@@ -54,10 +67,11 @@ const tabs = () => worker.clients.matchAll({ type: 'window', includeUncontrolled
 async function openChat(notification) {
   notification.close()
   const [tab] = await tabs()
-  tab?.postMessage({ chat: notification.tag })
-  await (tab?.focus() ?? worker.clients.openWindow(`./${location.search}#${notification.tag}`))
+  const chat = notification.tag === generalTag ? '' : notification.tag
+  if (chat) tab?.postMessage({ chat })
+  await (tab?.focus() ?? worker.clients.openWindow(`./${location.search}#${chat}`))
 }
 
-worker.onpush = (/** @type {any} */ event) => event.waitUntil(notify(true))
-worker.onmessage = (/** @type {any} */ event) => event.waitUntil(notify(false))
+worker.onpush = (/** @type {any} */ event) => event.waitUntil(handlePush())
+worker.onmessage = (/** @type {any} */ event) => event.waitUntil(readInbox())
 worker.onnotificationclick = (/** @type {any} */ event) => event.waitUntil(openChat(event.notification))
