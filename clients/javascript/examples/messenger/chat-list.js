@@ -15,7 +15,7 @@ export async function drawChatList(app) {
     ...me.outbox.map(({ to }) => to),
     ...(names.bots.approvals ? [names.bots.approvals] : [])
   ])
-  const shown = [...ids].filter((id) => id !== names.bots.directory)
+  const shown = [...ids].filter((id) => !names.isInternal(id))
   const chats = await Promise.all(
     shown.map(async (id) => ({ id, last: (await me.historyPage(id, { limit: 1 })).at(-1) }))
   )

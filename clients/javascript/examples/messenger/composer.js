@@ -1,6 +1,7 @@
 // The field in which the user writes. Its text survives a reload, and is cleared only once the message is stored.
+import { drawApprover, findApprovers, setUpApprover } from './approver.js'
 import { typingMs } from './chat.js'
-import { at, make, onSubmit } from './dom.js'
+import { at, onSubmit } from './dom.js'
 import { percentages } from './lines.js'
 import { tell, tellError } from './notices.js'
 
@@ -16,13 +17,13 @@ function changeDraft(app, chat, change) {
   if (chat === app.chat) field().value = draft
 }
 
-/** Resolves when it is stored or refused. @param {App} app @param {string | File} content */
-function send(app, content) {
-  const { me, chat } = app
+/** Resolves when it is stored or refused. @param {App} app @param {string} chat @param {string | File} content */
+function send(app, chat, content) {
+  const { me } = app
   const text = typeof content === 'string' ? content : ''
   const isRequest = chat === app.names.bots.approvals
   const approver = at('approver').value
-  if (isRequest && !approver) return tell('There is nobody to ask yet.')
+  if (isRequest && !approver) return tell('Choose the colleague whom you want to ask.')
   /** @type {import('signet-client').SendOptions} */
   const how = isRequest
     ? { type: 'Request', privacy: 'off' }
@@ -49,7 +50,10 @@ function send(app, content) {
 /** @param {App} app */
 export function setUpComposer(app) {
   let typedAt = 0
-  onSubmit('write', () => field().value.trim() && send(app, field().value))
+  /** A notification can open another chat while the user picks a file. @type {string | undefined} */
+  let pickingFor
+  setUpApprover(app)
+  onSubmit('write', () => field().value.trim() && send(app, app.chat, field().value))
   field().onkeydown = (/** @type {KeyboardEvent} */ event) => {
     if (event.key !== 'Enter' || event.shiftKey || event.isComposing || matchMedia('(pointer: coarse)').matches) return
     event.preventDefault()
@@ -61,22 +65,26 @@ export function setUpComposer(app) {
     typedAt = Date.now()
     app.me.signal(app.chat, 'typing', app.group?.id)
   }
-  at('attach').onclick = () => at('file').click()
+  at('attach').onclick = () => {
+    pickingFor = app.chat
+    at('file').click()
+  }
   at('file').onchange = () => {
-    for (const file of at('file').files) send(app, file)
+    for (const file of at('file').files) send(app, pickingFor ?? app.chat, file)
     at('file').value = ''
   }
 }
 
 /** Another chat has been opened. @param {App} app */
-export async function resetComposer({ chat, names }) {
-  const isWithBot = chat === names.bots.approvals
-  field().value = sessionStorage[chat] ?? ''
-  field().placeholder = isWithBot ? 'What needs approval?' : 'Message'
-  at('approverLabel').hidden = !isWithBot
-  at('vanishLabel').hidden = at('attach').hidden = isWithBot
-  if (isWithBot)
-    at('approver').replaceChildren(
-      ...(await names.search('')).map((value) => make('option', { value }, names.of(value)))
-    )
+export function openComposer(app) {
+  field().value = sessionStorage[app.chat] ?? ''
+  drawComposer(app)
+  if (app.isWithApprovals) findApprovers()
+}
+
+/** It leaves the user's input as it is. @param {App} app */
+export function drawComposer(app) {
+  field().placeholder = app.isWithApprovals ? 'What needs approval?' : 'Message'
+  at('vanishLabel').hidden = at('attach').hidden = app.isWithApprovals
+  drawApprover(app)
 }

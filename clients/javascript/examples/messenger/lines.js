@@ -1,12 +1,10 @@
 // One line of a chat: a message, one that waits to be sent, or one that is missing.
 import { describe, fieldsOf } from './approvals.js'
 import { button, make, withLinks } from './dom.js'
+import { pictureOf } from './pictures.js'
 
 /** @typedef {import('./main.js').App} App */
 
-const pictureBytesMax = 20e6
-/** The URLs of pictures, by the link of their message. @type {Map<string, string>} */
-const pictures = new Map()
 /** How far each upload is, by its id in the outbox. @type {Map<string, number>} */
 export const percentages = new Map()
 
@@ -27,13 +25,10 @@ function timeOf(time) {
 
 /** @param {App} app @param {string} link @param {import('signet-client').ReceivedFile} file */
 function fileOf(app, link, file) {
-  if (/^image\/(png|jpeg|gif|webp)$/.test(file.type) && file.size <= pictureBytesMax && !pictures.has(link)) {
-    pictures.set(link, '')
-    file.url().then((url) => pictures.set(link, url) && app.draw(), console.warn)
-  }
-  const download = async () => make('a', { href: await file.url(), download: file.name }).click()
-  return pictures.get(link)
-    ? make('img', { alt: file.name, src: pictures.get(link), onclick: download })
+  const picture = pictureOf(app, link, file)
+  const download = async () => make('a', { href: picture || (await file.url()), download: file.name }).click()
+  return picture
+    ? make('img', { alt: file.name, src: picture, onclick: download })
     : button(`Download ${file.name}`, download)
 }
 

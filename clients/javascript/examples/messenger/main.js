@@ -1,15 +1,18 @@
 import { drawChatList } from './chat-list.js'
 import { drawChat, setUpChat } from './chat.js'
-import { resetComposer, setUpComposer } from './composer.js'
+import { drawComposer, openComposer, setUpComposer } from './composer.js'
+import { describeThisDevice } from './device-descriptions.js'
 import { at } from './dom.js'
 import { Names } from './names.js'
 import { tell, tellError } from './notices.js'
 import { setUpNotifications, updateNotifications } from './notifications.js'
-import { drawMembers, setUpMembers, setUpNewChat, setUpNewGroup } from './people.js'
-import { setUpSettings } from './settings.js'
-import { signIn, signInAgain } from './welcome.js'
+import { syncName } from './own-name.js'
+import { drawPeople, setUpMembers, setUpNewChat, setUpNewGroup } from './people.js'
+import { retryPictures } from './pictures.js'
+import { refreshSettings, setUpSettings } from './settings.js'
+import { removalCodes, signIn, signInAgain } from './welcome.js'
 
-const removalCodes = ['revoked_key', 'login_refused', 'other_cluster', 'node_key']
+const refreshMs = 3000
 
 export class App {
   #isDrawDue = false
@@ -31,6 +34,10 @@ export class App {
     return this.me.groups.find(({ id }) => id === this.chat)
   }
 
+  get isWithApprovals() {
+    return this.chat === this.names.bots.approvals
+  }
+
   /** @param {string} chat */
   open(chat) {
     if (chat === this.chat) return
@@ -39,7 +46,8 @@ export class App {
   }
 
   #chatChanged() {
-    resetComposer(this)
+    at('members').close() // Its buttons would act on another group.
+    openComposer(this)
     this.draw()
   }
 
@@ -58,7 +66,8 @@ export class App {
       setUpNotifications
     ])
       setUp(this)
-    this.names.onChange = document.onvisibilitychange = draw
+    this.names.addEventListener('change', draw)
+    document.onvisibilitychange = draw
     onpopstate = () => this.#chatChanged()
     me.on('change', draw).on('presence', draw)
     me.on('state', (state, reason) => this.#stateChanged(state, reason))
@@ -70,6 +79,15 @@ export class App {
     me.on('gone', () => tell('A message expired or was deleted before it reached this device.'))
     this.#chatChanged()
     if (me.isConnected) this.#connected()
+    this.#keepRefreshing()
+  }
+
+  /** The bots send no messages about changes, because each would wake every closed app with a push. */
+  async #keepRefreshing() {
+    while (!this.#isClosed) {
+      if (!document.hidden) await Promise.all([this.names.refresh(), refreshSettings(this)]).catch(console.warn)
+      await new Promise((resolve) => setTimeout(resolve, refreshMs))
+    }
   }
 
   /** @param {string} state @param {import('signet-client').SignetError} [reason] */
@@ -82,12 +100,10 @@ export class App {
   }
 
   async #connected() {
-    const { me, names } = this
     updateNotifications(this)
-    await names.findBots()
-    if (this.chat === names.bots.approvals) resetComposer(this)
-    if (me.profile && !(await names.register(me.profile)))
-      tell('Somebody else already has your name. Change it in Settings, so that people can find you.', { stays: true })
+    retryPictures()
+    await this.names.findBots()
+    await Promise.all([this.names.refresh(), syncName(this), describeThisDevice(this)])
   }
 
   /** Draws one at a time, so that an older result never replaces a newer one. */
@@ -97,9 +113,10 @@ export class App {
     const drawNow = async () => {
       await new Promise((resolve) => setTimeout(resolve, 30))
       this.#isDrawDue = false
-      at('me').textContent = this.me.profile + (this.me.isConnected ? '' : ' (offline)')
+      at('me').textContent = this.names.own + (this.me.isConnected ? '' : ' (offline)')
       if (this.#isClosed) return
-      drawMembers(this)
+      drawComposer(this)
+      drawPeople(this)
       await drawChat(this)
       await drawChatList(this)
     }

@@ -45,7 +45,9 @@ async function main() {
   const nodeUrl = JSON.parse(line).listening?.find((/** @type {string} */ url) => url.startsWith('ws:'))
   if (!nodeUrl) throw new Error(`the node has not started: ${line}`)
 
-  const bots = ['directory', 'approvals'].map((name) => fileURLToPath(new URL(`bots/${name}.py`, import.meta.url)))
+  const bots = ['directory', 'approvals', 'devices'].map((name) =>
+    fileURLToPath(new URL(`bots/${name}.py`, import.meta.url))
+  )
   for (const bot of [room, ...bots]) execFileSync(signet, ['bot', 'deploy', bot, '--data', data])
   const address = /** @type {import('node:net').AddressInfo} */ ((await serveSite(Number(port), nodeUrl)).address())
   console.log(`Open http://127.0.0.1:${address.port}/ in one browser profile for each person. Stop with Ctrl-C.`)

@@ -14,7 +14,7 @@ const generalTag = 'any'
 async function showUnread(me) {
   const names = new Names(me)
   await Promise.all([me.catchUp(), names.findBots()])
-  const chats = (await me.chats()).filter(({ chat, unread }) => unread > 0 && chat !== names.bots.directory)
+  const chats = (await me.chats()).filter(({ chat, unread }) => unread > 0 && !names.isInternal(chat))
   for (const { chat } of chats) {
     const [last] = await me.historyPage(chat, { limit: 1 })
     const { requester, approver } = fieldsOf(last)

@@ -4,6 +4,8 @@ import { at, onSubmit } from './dom.js'
 import { tell } from './notices.js'
 import { options } from './options.js'
 
+/** The errors of a device that cannot log in any more. */
+export const removalCodes = ['revoked_key', 'login_refused', 'other_cluster', 'node_key']
 const lostText =
   'This browser has deleted your data. To get your account back, enter your recovery key or link this device again.'
 
@@ -35,16 +37,37 @@ export async function signIn() {
   return ask(false)
 }
 
+/**
+ * An attempt that has timed out may have added a device to the account. Its key is only in the store, so the next attempt continues
+ * with that store, unless it is for another account or its device has been removed.
+ * @param {Partial<import('signet-client').OpenOptions>} credentials
+ */
+async function openAgain(credentials) {
+  try {
+    return await Signet.open({ ...options, ...credentials })
+  } catch (/** @type {any} */ error) {
+    if (error.reason !== 'other_identity' && !removalCodes.includes(error.code)) throw error
+    await deleteData()
+    return Signet.open({ ...options, ...credentials })
+  }
+}
+
 /** @param {boolean} replacesStore @returns {Promise<Signet>} */
 function ask(replacesStore) {
+  /** What the last attempt was made with. @type {'code' | 'profile' | undefined} */
+  let tried
   at('welcome').hidden = false
   return new Promise((resolve) => {
     onSubmit('welcome', async (form) => {
       const [code, profile] = [form.code.value.trim(), form.profile.value.trim()]
       if (!code && !profile) return tell('Enter your name, or a key or link.')
-      if (replacesStore) await deleteData()
-      replacesStore = true // A failed attempt may leave a store that cannot log in.
-      resolve(await Signet.open({ ...options, ...(code ? credentialsIn(code) : { profile }) }))
+      // A new account cannot use the store of an attempt to join an existing one.
+      if (tried ? tried === 'code' && !code : replacesStore) await deleteData()
+      const credentials = code ? credentialsIn(code) : { profile }
+      const opening = tried ? openAgain(credentials) : Signet.open({ ...options, ...credentials })
+      tried = code ? 'code' : 'profile'
+      resolve(await opening)
+      tell('')
       form.reset()
       form.hidden = true
     })
@@ -64,5 +87,6 @@ export async function signInAgain() {
 
 export async function deleteData() {
   for (const key of ['started', 'names']) localStorage.removeItem(key)
+  sessionStorage.clear()
   await Signet.deleteStore(options.store)
 }

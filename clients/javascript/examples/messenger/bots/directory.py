@@ -1,7 +1,8 @@
 """A directory of people. Everybody registers one name, which nobody else can take, and every member can search it.
 
 Send "Register" with a name, or without one to leave the directory. The queries of the actor book/all reply with a JSON list of
-{"permalink", "name"}. A person's entries are erased with that person.
+{"permalink", "name"}, except "revision", whose reply changes with every registration. "holder" refuses a name that cannot be
+registered. A person's entries are erased with that person.
 """
 import json
 import unicodedata
@@ -13,7 +14,7 @@ NAME_BYTES_MAX = 120
 RESULTS_MAX = 50
 
 bot = Bot("directory")
-book = bot.actor_kind("book", open_to_clients=["name", "holder", "search"])
+book = bot.actor_kind("book", open_to_clients=["name", "holder", "search", "revision"])
 
 
 def folded(name: str) -> str:
@@ -29,9 +30,16 @@ def search_keys(name: str, who: str) -> list[str]:
     return [f"w{' '.join(words[i:])} {who[:16]}" for i in range(len(words))]
 
 
+def validate_name(c: Context) -> None:
+    c.validate(len(c.text) <= 60, "A name has at most 60 characters.")
+    c.validate(c.text.isprintable(), "A name cannot contain tabs, special spaces or invisible characters.")
+    c.validate(bool(folded(c.text).strip()), "A name needs a letter, a digit or a symbol.")
+
+
 @bot.on("Register")
 def pass_on(c: Context) -> None:
-    c.validate(len(c.text) <= 60 and c.text.isprintable(), "A name has at most 60 characters, on one line.")
+    if c.text:
+        validate_name(c)
     c.tell("book", "all", c.text.strip())
 
 
@@ -49,6 +57,7 @@ def register(c: Context) -> None:
         entries.erase(key)
     for key in keys_of(c.text):
         entries.put(key, {"permalink": c.user, "name": c.text}, about=c.user)
+    c.state = (c.state or 0) + 1
 
 
 def reply_with(c: Context, people: list[Any]) -> None:
@@ -62,6 +71,7 @@ def name_of_permalink(c: Context) -> None:
 
 @book.on_query("holder")
 def holder_of_name(c: Context) -> None:
+    validate_name(c)
     reply_with(c, [c.table("entries").find("n" + folded(c.text))])
 
 
@@ -69,6 +79,11 @@ def holder_of_name(c: Context) -> None:
 def search(c: Context) -> None:
     start = "w" + folded(c.text) if folded(c.text) else "n"
     reply_with(c, [entry for _, entry in c.table("entries").range(start, start + "\U0010fffd", RESULTS_MAX)])
+
+
+@book.on_query("revision")
+def revision(c: Context) -> None:
+    c.reply(str(c.state or 0))
 
 
 if __name__ == "__main__":
