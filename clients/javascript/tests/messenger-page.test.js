@@ -387,12 +387,20 @@ test('names and open lists follow the directory', async (t) => {
   await page.sees('Enter a name.', '#notice')
   await page.press('Close')
 
-  await page.press('New chat')
-  await page.click('#newChat summary')
-  await page.fill('#contact [name=called]', 'Boss')
-  await page.fill('#contact [name=address]', newcomer.permalink)
-  await page.press('Add', '#contact')
+  async function addByAddress(nickname, address) {
+    await page.press('New chat')
+    await page.$eval('#newChat details', (details) => (details.open = true))
+    await page.fill('#contact [name=called]', nickname)
+    await page.fill('#contact [name=address]', address)
+    await page.press('Add', '#contact')
+  }
+  await addByAddress('Boss', newcomer.permalink)
   await page.sees('Boss (Jane)', '#title')
+  const namesake = await peopleAt(t, { ws })()
+  await addByAddress('Janet', namesake.permalink)
+  await page.sees('Janet', '#title')
+  await page.openChat('Approvals')
+  for (const { permalink } of [contact, namesake]) await page.sees(`Janet (${permalink.slice(0, 6)})`, '#approver')
 })
 
 // It is the last test, because the others cannot run if the node does not come back.
