@@ -106,13 +106,33 @@ bool inbox_window::is_ready(const waiter& which) {
   return which.commit && context_.is_durable(*which.commit) && !(is_cursor_behind_ && wants_messages());
 }
 
+/// The receiver's history stays on this machine, and hides a message from it. If it were ahead of the positions in the
+/// cluster, a former holder of the lease could skip a message that the next machine delivers again.
 void inbox_window::on_removed(const message_id& id, bool is_settled) {
-  (is_settled ? to_save_ : to_set_aside_).insert(id);
+  const bool is_replicated = context_.shared.disk.is_replicated();
+  if (is_settled && is_replicated && to_save_.empty()) // the next commit of other changes is likely to come first
+    next_save_ = context_.now() + history_save_period;
+  if (is_settled)
+    to_save_.emplace(id, is_replicated ? context_.last_commit() + 1 : 0);
+  else
+    to_set_aside_.insert(id);
   generation_ += is_settled ? 0 : 1;
   if (const auto cached = std::ranges::find(cache_, id, &received::id); cached != cache_.end()) {
     cache_bytes_ -= (*cached)->size_bytes();
     cache_.erase(cached);
   }
+}
+
+bool inbox_window::has_savable() const {
+  return std::ranges::any_of(to_save_, [&](const auto& each) { return context_.is_durable(each.second); });
+}
+
+void inbox_window::begin_saving() {
+  for (const auto& [id, commit] : to_save_)
+    if (context_.is_durable(commit))
+      saving_.insert(id);
+  std::erase_if(to_save_, [&](const auto& each) { return context_.is_durable(each.second); });
+  next_save_ = context_.now() + history_save_period;
 }
 
 void inbox_window::drop_cache() {
@@ -142,6 +162,9 @@ void inbox_window::save() {
   unsettled_.raise_floor();
   const bool is_awaited = std::exchange(needs_commit_, false) || !waiters_.empty();
   context_.add_changes(readers_.save(), is_awaited);
+  const auto is_uncommitted = [&](const auto& each) { return each.second > context_.last_commit(); };
+  if (!to_save_.empty() && context_.is_due(next_save_) && std::ranges::all_of(to_save_, is_uncommitted))
+    context_.commit_everything();
   for (auto& each : waiters_)
     if (!each.commit && std::ranges::none_of(each.sought, [&](const message_id& id) { return sought_.contains(id); }))
       each.commit = context_.commit_everything();
@@ -166,7 +189,7 @@ void inbox_window::advance() {
   track_pause();
   if (is_running_ || !context_.is_due(retry_at_))
     return;
-  const bool must_save = (!to_save_.empty() && context_.is_due(next_save_)) ||
+  const bool must_save = (!to_save_.empty() && context_.is_due(next_save_) && has_savable()) ||
                          std::ranges::any_of(waiters_, [&](const waiter& each) { return is_ready(each); });
   const bool must_run = must_save || (is_connected_ && context_.is_due(next_keep_alive_));
   const bool may_read = !is_idle_ || rewind_from_ || must_follow_progress_ || consumers_.seeks_end() || seeks_end();
@@ -199,10 +222,8 @@ void inbox_window::start_step(bool wants) {
   is_idle_ = false;
   for (auto& each : std::exchange(waiters_, {}))
     (is_ready(each) ? waiters_in_step_ : waiters_).push_back(std::move(each));
-  if (!to_save_.empty() && (context_.now() >= next_save_ || !waiters_in_step_.empty() || rewind_from_)) {
-    saving_ = std::exchange(to_save_, {});
-    next_save_ = context_.now() + history_save_period;
-  }
+  if ((context_.now() >= next_save_ || !waiters_in_step_.empty() || rewind_from_) && has_savable())
+    begin_saving();
   read_request request{saving_, std::exchange(to_set_aside_, {}), std::exchange(rewind_from_, std::nullopt)};
   if (request.rewinds_from) // from here on, the window expects these messages again
     unsettled_.note_rewind(*request.rewinds_from);
@@ -257,7 +278,8 @@ bool inbox_window::take_start(const inbox_start& start) {
 
 void inbox_window::finish_saving(const status& how) {
   if (!how)
-    to_save_.merge(saving_);
+    for (const auto& each : saving_)
+      to_save_.emplace(each, 0);
   saving_.clear();
   for (auto& each : std::exchange(waiters_in_step_, {})) {
     if (how && is_cursor_behind_ && wants_messages())

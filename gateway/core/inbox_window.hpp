@@ -73,6 +73,8 @@ private:
   void take_answers();
   void seek(const std::string& reader, const message_id& id);
   void on_removed(const message_id& id, bool is_settled);
+  bool has_savable() const;
+  void begin_saving();
   void drop_cache();
   void read_again(std::uint64_t from);
   void track_pause();
@@ -110,7 +112,9 @@ private:
 
   std::vector<answer> answers_;
   bool needs_commit_ = false;             // a packet waits for these answers
-  std::set<message_id> to_save_, saving_; // settled; the second are those of the running step
+  /// The settled messages that the receiver has yet to save, each with the commit that must be durable before that.
+  std::map<message_id, std::uint64_t> to_save_;
+  std::set<message_id> saving_; // by the running step
   std::set<message_id> to_set_aside_;
   std::vector<message_id> sought_in_step_;
   // The inbox is then read even without consumers.

@@ -34,7 +34,8 @@ void reading_device::on_connected(bool is_present) {
     unreleased_.clear();
     is_subscribed_ = false;
   }
-  if (!is_subscribed_ || world_.loop.one_in(2))
+  // If the CONNACK that reports the loss of a session is lost too, the next one reports the new session as present.
+  if (!is_subscribed_ || world_.loop.one_in(2) || world_.records.has_lost_store)
     send(mqtt::subscribe{1, {}, {{filter_, settings_.quality}}});
   for (const auto& each : std::exchange(unanswered_, {}))
     answer(each);
