@@ -46,7 +46,7 @@ void push_requests::start(const push_subscription& to, std::string_view text, wa
   made.check.allows = std::bind_front(&push_service::allows_address, &service_);
   // With a constant topic, the service keeps only the newest push for a device that is offline.
   for (const auto* line :
-       {"Content-Encoding: aes128gcm", "Content-Type: application/octet-stream", "Topic: messages", "Urgency: normal"})
+       {"Content-Encoding: aes128gcm", "Content-Type: application/octet-stream", "Topic: messages", "Urgency: high"})
     net::append_header(made.headers, line);
   net::append_header(made.headers, "TTL: " + std::to_string(push_ttl.count()));
   net::append_header(made.headers, "Authorization: " + authorization(made.host, now));
