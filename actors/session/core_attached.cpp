@@ -155,7 +155,7 @@ void session_core::on(in::erasure_answered& what) {
   if (phase_ != phase::attached)
     return;
   if (what.code == ec::ok)
-    inbound_.complete(what.slot, reason_code::success);
+    inbound_.complete(what.slot, reason_code::success, what.was_unseen ? "unseen" : "");
   else
     refuse_request(what.slot, what.code, reason_code::implementation_specific_error);
   pump_inbound();

@@ -119,7 +119,7 @@ struct verified { std::optional<signature_findings> found; };
 struct opening_answered { entry_outcome outcome; };
 struct renewal_answered { entry_outcome outcome; };
 struct identity_answered { std::uint64_t slot = 0; entry_outcome outcome; };
-struct erasure_answered { std::uint64_t slot = 0; ec code = ec::ok; };
+struct erasure_answered { std::uint64_t slot = 0; ec code = ec::ok; bool was_unseen = false; };
 struct batch_answered {
   std::uint64_t slot = 0;
   std::uint32_t attempt = 0;

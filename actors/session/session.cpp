@@ -6,6 +6,7 @@
 #include "actors/session/core.hpp"
 #include "actors/session/gateway_session.hpp"
 #include "actors/session/stored_reads.hpp"
+#include "actors/session/unseen_messages.hpp"
 #include "actors/supervision/guard.hpp"
 #include "messages/envelope/keys.hpp"
 #include "storage/lmdb/environment.hpp"
@@ -339,10 +340,12 @@ void session_state::act(out::publish_identity& what) {
 }
 
 void session_state::act(out::erase& what) {
-  const auto erase = [this, entry = share(retention_entry(what.wish)), slot = what.slot] {
-    propose({entry, true, true}, [this, slot](const entry_outcome& outcome) {
+  const auto erase = [this, entry = share(retention_entry(what.wish)), slot = what.slot, wish = what.wish] {
+    propose({entry, true, true}, [this, slot, wish](const entry_outcome& outcome) {
       const auto& [problem, applied, no_room] = outcome;
-      step(in::erasure_answered{slot, problem != ec::ok ? problem : applied.code});
+      const auto code = problem != ec::ok ? problem : applied.code;
+      const bool was_unseen = code == ec::ok && is_provably_unseen(services_->disk->read(), wish);
+      step(in::erasure_answered{slot, code, was_unseen});
     });
   };
   if (what.wish.what != retention_command::kind::message)

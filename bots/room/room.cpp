@@ -1,18 +1,16 @@
 // ROOM: chat rooms with members, a history and a moderator. Each room is an actor, and so puts what is said into one
 // order.
+#include "group.hpp"
 #include "room.capnp.h"
 
-#include <algorithm>
 #include <signet/bot.hpp>
-#include <sstream>
 
 namespace {
 
 using namespace room;
 using signet::bots::context;
 
-constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200,
-                      managers_max = 32;
+constexpr std::size_t text_bytes_max = 8'000, signed_bytes_max = 16'000, history_page = 6, admitted_max = 200;
 constexpr std::size_t page = 3'000; // members that one turn can read
 
 std::optional<signet::permalink> person_named(capnp::Text::Reader hex) {
@@ -56,6 +54,10 @@ void need_member(context& c) {
 }
 bool is_moderator(context& c) { return c.state<Room>().getModerator().cStr() == c.user().hex(); }
 
+std::string content_type_for(const std::string& quiet) {
+  return quiet.empty() ? "application/json" : "application/json; quiet=" + quiet;
+}
+
 void forward(context& c, Said::Reader came, const std::string& quiet) {
   need_member(c);
   auto state = c.state<Room>();
@@ -70,76 +72,19 @@ void forward(context& c, Said::Reader came, const std::string& quiet) {
   if (!owner_of(c))
     said.setText(came.getText());
   const bool is_next = state.getSent() + 1 == state.getSaid();
-  send_on(c, quiet.empty() || !is_next ? "application/json" : "application/json; quiet=" + quiet);
+  send_on(c, content_type_for(is_next ? quiet : ""));
 }
 
 void check_admission(context& c, Admit::Reader request) {
-  c.validate(request.getAdd().size() + request.getRemove().size() <= admitted_max &&
-                 request.getAdmins().size() + request.getSuccessors().size() <= managers_max,
-             "That is too many at a time.");
-  for (const auto list : {request.getAdd(), request.getRemove(), request.getAdmins(), request.getSuccessors()})
+  c.validate(request.getAdd().size() + request.getRemove().size() <= admitted_max, "That is too many at a time.");
+  for (const auto list : {request.getAdd(), request.getRemove()})
     for (const auto who : list)
       c.validate(person_named(who).has_value(), "Name a person by their permalink.");
 }
 
-/// Outsiders cannot guess such a name.
-bool has_group_name(context& c) {
-  const auto suffix = c.key().text().substr(2 * signet::permalink::size + 1);
-  return suffix.size() == 32 && suffix.find_first_not_of("0123456789abcdef") == std::string::npos;
-}
-
-bool may_admit(context& c, Admit::Reader request) {
-  if (!owner_of(c))
-    return false;
-  const auto managers = c.table<Manager>("managers").after("", managers_max);
-  if (const auto own = c.table<Manager>("managers").find(c.user()))
-    return std::ranges::none_of(managers, [&](const auto& each) { return each.second.getRank() < own->getRank(); });
-  if (!managers.empty())
-    return false;
-  // A room that has lost its state cannot know who has succeeded its owner.
-  // Stored data: neither can one that an earlier release of this bot has run.
-  const auto members = c.table<Member>("members");
-  const bool is_vacant = members.after("", 1).empty() || (members.find(c.user()) && !members.find(*owner_of(c)));
-  return owner_of(c) == c.user() || (is_vacant && has_group_name(c) && request.getCharter() > 0);
-}
-
-/// The people in the query's text who are not members, each after a space. Only a member is told.
-std::string named_outsiders(context& c) {
-  const auto members = c.table<Member>("members");
-  if (!members.find(c.user()))
-    return "";
-  std::istringstream words{std::string{c.text()}};
-  std::string outsiders;
-  for (std::string word; words >> word;) {
-    const auto who = signet::permalink::parse(word);
-    c.validate(who.has_value(), "Name a person by their permalink.");
-    if (!members.find(*who))
-      outsiders += " " + word;
-  }
-  return outsiders;
-}
-
-void admit(context& c, Admit::Reader request) {
-  for (const auto who : request.getRemove()) {
-    c.table<Member>("members").erase(*person_named(who));
-    c.table<Manager>("managers").erase(*person_named(who));
-  }
-  for (const auto who : request.getAdd())
-    c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
-}
-
-void set_managers(context& c, Admit::Reader request) {
-  if (request.getCharter() == 0)
-    return;
-  c.state<Room>().setCharter(request.getCharter());
-  const auto managers = c.table<Manager>("managers");
-  for (const auto& [who, manager] : managers.after("", managers_max))
-    managers.erase(who);
-  std::uint32_t rank = 0;
-  for (const auto who : request.getSuccessors())
-    managers.put(*person_named(who), *person_named(who)).setRank(++rank);
-  for (const auto who : request.getAdmins())
-    managers.put(*person_named(who), *person_named(who)).setRank(0);
+/// Only its record changes a group.
+void refuse_in_group(context& c) {
+  require(c, !is_group(c), "This request was not carried out, because its app is outdated. Update the app.");
 }
 
 } // namespace
@@ -151,6 +96,7 @@ SIGNET_BOT(room) {
   on<Leave>(tell_room);
   on<History>(tell_room);
   on<Remove>(tell_room);
+  on<Change>(tell_room);
   on<Ban>([=](context& c, Ban::Reader ban) {
     c.validate(person_named(ban.getWho()).has_value(), "Name a person by their permalink.");
     tell_room(c, ban);
@@ -162,12 +108,11 @@ SIGNET_BOT(room) {
   on<Say>([](context& c, Say::Reader say) {
     c.validate(say.getText().size() <= text_bytes_max && c.message().signed_by_author.size() <= signed_bytes_max,
                "That is too long.");
-    check_admission(c, say.getAdmit());
     c.tell("room", say.getRoom(), c.make<Post>([&](Post::Builder post) {
       if (say.getQuiet() == "all" || say.getQuiet() == "author")
         post.setQuiet(say.getQuiet());
-      if (say.hasAdmit())
-        post.setAdmit(say.getAdmit());
+      if (say.hasVersion())
+        post.setVersion(say.getVersion());
       auto said = post.initSaid();
       said.setSigned(c.message().signed_by_author);
       said.setText(say.getText());
@@ -176,17 +121,21 @@ SIGNET_BOT(room) {
     }));
   });
 
+  auto& listing = actor_kind("listing");
+  listing.on_dead_letter(skip);
+  listing.on<Listing>(update_listing);
+  listing.open_to_clients("groups");
+  listing.on_query("groups", show_listing);
+
   auto& each = actor_kind("room");
   each.on_dead_letter(skip);
   each.on_timer("send", [](context& c) { send_on(c); });
-  // Clients ask before they appoint an admin, because earlier releases of this bot know none.
-  each.open_to_clients("has-admins");
-  each.on_query("has-admins", [](context& c) { c.reply("yes"); });
-  // Retention may have deleted the newest charter, or a removal, from an admin's inbox.
-  each.open_to_clients("charter");
-  each.on_query("charter", [](context& c) {
-    c.reply(std::to_string(c.state<Room>().getCharter()) + (may_admit(c, {}) ? " admin" + named_outsiders(c) : ""));
-  });
+  each.on_timer("converted", delete_unconverted_members);
+  each.open_to_clients("record");
+  each.on_query("record", show_record);
+  each.open_to_clients("unconverted");
+  each.on_query("unconverted", show_unconverted_members);
+  each.on<Change>(change_group);
 
   each.on<Join>([](context& c, Join::Reader) {
     c.validate(!owner_of(c) && !c.table<Member>("banned").find(c.user()), "You may not join this room.");
@@ -199,29 +148,32 @@ SIGNET_BOT(room) {
   });
 
   each.on<Leave>([](context& c, Leave::Reader) {
+    refuse_in_group(c);
     c.table<Member>("members").erase(c.user());
-    c.table<Manager>("managers").erase(c.user());
     if (!owner_of(c))
       c.reply("Left: " + c.key().text());
   });
 
   each.on<Admit>([](context& c, Admit::Reader request) {
-    c.validate(may_admit(c, request), "That is for the owner of a closed room.");
-    admit(c, request);
-    if (request.getCharter() >= c.state<Room>().getCharter())
-      set_managers(c, request);
+    refuse_in_group(c);
+    c.validate(owner_of(c) == c.user(), "That is for the owner of a closed room.");
+    for (const auto who : request.getRemove())
+      c.table<Member>("members").erase(*person_named(who));
+    for (const auto who : request.getAdd())
+      c.table<Member>("members").put(*person_named(who), *person_named(who)).setSince(c.state<Room>().getSaid());
   });
 
-  each.on<Said>([](context& c, Said::Reader came) { forward(c, came, ""); });
+  each.on<Said>([](context& c, Said::Reader came) {
+    refuse_in_group(c);
+    forward(c, came, "");
+  });
 
   each.on<Post>([](context& c, Post::Reader post) {
-    forward(c, post.getSaid(), post.getQuiet() == "author" ? c.user().hex() : post.getQuiet().cStr());
-    if (!post.hasAdmit() || !may_admit(c, post.getAdmit()))
-      return;
-    admit(c, post.getAdmit());
-    // Of two concurrent changes the first one counts, as it does for the members.
-    if (post.getAdmit().getCharter() > c.state<Room>().getCharter())
-      set_managers(c, post.getAdmit());
+    const auto quiet = post.getQuiet() == "author" ? c.user().hex() : post.getQuiet().cStr();
+    if (is_group(c))
+      post_to_group(c, post, content_type_for(quiet));
+    else
+      forward(c, post.getSaid(), quiet);
   });
 
   each.on<History>([](context& c, History::Reader request) {

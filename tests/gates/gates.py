@@ -39,7 +39,8 @@ rooms = {
     "xxhash.h": (r"^storage/lmdb/",),
     "caf/": (r"^actors/", r"^gateway/[^/]+$", r"^messages/actors\.hpp$", r"^tests/"),
     "sodium": (r"^messages/envelope/", r"^messages/(seams|bytes|util/base64)\.cpp$", r"^storage/lmdb/",
-               r"^bots/sdk/(randomness|turn_values|program/serve)\.cpp$", r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
+               r"^bots/sdk/(randomness|turn_values|program/serve)\.cpp$", r"^bots/room/group_version\.cpp$",
+               r"^clients/cpp/attachment_metadata\.cpp$", r"^tests/", r"^tools/"),
     "seccomp.h": (r"^actors/bots/sandbox/", r"^tools/bench/slow_flushes/"),
 }
 for f in code:

@@ -88,7 +88,7 @@ signet_system_test(javascript_request_cost 120 COMMAND "${javascript_tests}" sys
 set_tests_properties(system_javascript_request_cost PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # Devices over time. `tools/test lifecycle` is the long form of the simulation.
-foreach(name IN ITEMS admins app-support devices dropped-notes early-handover expired-changes former-admins interrupted-joins key-requests late-keys late-readers late-requests lifetimes lost-connections missed-changes outcomes own-unsends paged push recovery-restore repeated-posts restore reused-numbers room-removal sharing)
+foreach(name IN ITEMS admins app-support conversion devices dropped-notes early-handover interrupted-joins key-requests late-keys lifetimes lost-connections outcomes own-copies own-unsends paged push records recovery-restore repeated-posts restore reused-numbers room-removal sharing)
   signet_system_test(javascript_${name} 900 COMMAND "${javascript_tests}" system ${name})
   set_tests_properties(system_javascript_${name} PROPERTIES FIXTURES_REQUIRED javascript_packages)
 endforeach()
@@ -251,7 +251,7 @@ signet_only_in_ci(system_real_limits)
 
 # The longest ones begin first, so that none of them is left alone at the end.
 set_tests_properties(javascript_packages system_limits system_javascript_thin system_messenger system_real_limits
-  system_javascript_expired-changes system_javascript_restore PROPERTIES COST 120)
+  system_javascript_restore PROPERTIES COST 120)
 set_tests_properties(system_retention system_file_inventory system_room system_tutorials system_watching system_bucket system_roster
   system_newest_data system_stale_restore system_disaster system_recovery_record system_gateway_failover
   system_javascript_admins system_javascript_repeated-posts system_javascript_recovery-restore system_javascript_room-removal

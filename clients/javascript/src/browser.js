@@ -1,10 +1,7 @@
-import { browserStore } from './browser-store.js'
-import { Signet } from './client.js'
-import { SharedClient } from './tabs/shared-client.js'
+// A service worker cannot import a module on demand, so this entry point loads all layers. `signet-client/core` leaves them out.
+import { Signet } from './browser-core.js'
+import { upperLayers } from './upper-layers.js'
 
-Signet.namedStore = browserStore
-Signet.openShared = SharedClient.open
+Signet.loadLayers = async () => upperLayers
 
-export { Signet }
-export { SignetError } from './errors.js'
-export { memoryStore } from './state.js'
+export * from './browser-core.js'

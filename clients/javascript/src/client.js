@@ -15,6 +15,8 @@ export class Signet {
   static namedStore
   /** Opens a client that shares its store with other tabs. Only the entry point for browsers sets it. */
   static openShared
+  /** Resolves with the layers that `messenger: true` adds. The entry points set it. @type {() => Promise<Record<string, any>>} */
+  static loadLayers = async () => { throw wrong("A messenger needs the import of 'signet-client', not of 'signet-client/core'") }
 
   #events = new Events()
   /** Another one each time that a tab gets its store back. @type {Device} */
@@ -49,9 +51,9 @@ export class Signet {
     if (!((others.holdFilesMs ?? 0) >= 0)) throw wrong(`holdFilesMs must be a number of milliseconds, not ${others.holdFilesMs}`)
     privacy ??= messenger ? 'required' : 'preferred'
     attempts ??= messenger ? 3 : Infinity
-    await ready()
+    const [layers] = await Promise.all([messenger ? Signet.loadLayers() : {}, ready()])
     const me = new Signet()
-    const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, present: () => me.#device }
+    const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, layers, present: () => me.#device }
     await me.#load(typeof store === 'string' ? Signet.namedStore(store) : store, options)
     const device = me.#device
     try {
@@ -67,7 +69,7 @@ export class Signet {
   async #load (store, options) {
     const device = new Device(this, this.#events, store, options, (error, isHeard) => device === this.#device && this.#ended(error, isHeard))
     try {
-      await device.load()
+      await device.load(options.layers)
     } catch (error) {
       await device.stop(error, true)
       if (error.code === 'taken_over' && store.whenFree) return this.#load(store, options)  // two tabs were making the identity
@@ -104,10 +106,15 @@ export class Signet {
     return this.#device
   }
 
-  get #messenger () {
-    if (!this.#device.messenger) throw needsMessengerError()
-    return this.#device.messenger
+  /** @param {'messenger' | 'groups'} name @returns {any} */
+  #layer (name) {
+    const layer = this.#device.layers.all.find((each) => name in each)
+    if (!layer) throw needsMessengerError()
+    return layer
   }
+
+  get #messenger () { return this.#layer('messenger') }
+  get #groups () { return this.#layer('groups') }
 
   /** @template T @param {(connection: import('./connection.js').Connection) => Promise<T>} work */
   #attached (work) {
@@ -123,7 +130,7 @@ export class Signet {
 
   off (event, listener) {
     this.#events.off(event, listener)
-    if (event === 'message' && !this.#device.closed) this.#device.messenger?.backlog.noteListenerRemoved()
+    if (event === 'message' && !this.#device.closed && this.#device.options.messenger) this.#messenger.backlog.noteListenerRemoved()
     return this
   }
 
@@ -216,7 +223,7 @@ export class Signet {
   query (bot, name, options = {}) { return runQuery(this.#device.attachment, bot, name, options) }
 
   async signal (to, type, text = '') {
-    const people = isGroup(to) ? this.#messenger.rosters.closeCircle(to) : [permalinkOf(to)]
+    const people = isGroup(to) ? this.#groups.records.closeCircle(to) : [permalinkOf(to)]
     await this.#device.signals.send(people, type, text)
   }
 
@@ -239,14 +246,14 @@ export class Signet {
   // ---- of messengers ------------------------------------------------------------------------------------------------
 
   get contacts () { return this.#messenger.contacts.all }
-  get groups () { return this.#messenger.rosters.all }
+  get groups () { return this.#groups.all }
   history (chat = undefined) { return this.#messenger.history.of(chat) }
   async historyPage (chat = undefined, page = {}) { return this.#messenger.history.page(chat, page) }
   async catchUp () { await this.#messenger.readInbox() }
   async chats () { return this.#messenger.history.chats() }
   markRead (message) { this.#messenger.marks.read(message.link) }
   async setContact (permalink, name) { await this.#messenger.contacts.set(permalinkOf(permalink), name) }
-  async createGroup (name, members = []) { return this.#messenger.groups.create(name, members) }
-  async changeGroup (id, change) { await this.#messenger.groups.change(id, change) }
-  async leaveGroup (id) { await this.#messenger.groups.leave(id) }
+  async createGroup (name, members = []) { return this.#groups.create(name, members) }
+  async changeGroup (id, change) { await this.#groups.change(id, change) }
+  async leaveGroup (id) { await this.#groups.leave(id) }
 }

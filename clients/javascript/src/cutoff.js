@@ -19,29 +19,29 @@ const headBytes = 32 + 8 + 16 + 1
 const entryBytes = 8 + 8 + 16
 /** Every reader of the identity downloads the entries of all its removals. */
 const entriesMax = 64
+/** Further links get only the space that the lanes leave. */
+const linksAheadMax = 16
 
 /** @type {(device: string, secret: Uint8Array) => string} */
 const tagOf = (device, secret) => hex(hash('cutoff', unhex(device), secret).subarray(0, 8))
 /** @type {(id: string) => Uint8Array} */
 const shortBytes = (id) => unhex(fingerprintOf(id).padEnd(32, '0'))
-/** What stands for a charter in place of a link. @param {string} signature */
-const linkOfCharter = (signature) => hex(hash('cutoff', signature))
 
 /**
  * Identities are public, so the entry for a lane to another person is tagged with a key that only a device of that person can compute.
  * @param {string} device the one that is removed
- * @param {{ snapshot: SnapshotId, links: string[], charters: string[], open: Tail[], hidden: (Tail & { devices: string[] })[],
+ * @param {{ snapshot: SnapshotId, links: string[], open: Tail[], hidden: (Tail & { devices: string[] })[],
  *   isComplete: boolean, bytesMax: number }} what
- *   `links`: single messages. `charters`: their signatures. `open`: lanes whose entries anybody may find.
+ *   `links`: of versions of groups, the most important first. `open`: lanes whose entries anybody may find.
  */
-export function makeCutoff(device, { snapshot, links, charters, open, hidden, isComplete, bytesMax }) {
+export function makeCutoff(device, { snapshot, links, open, hidden, isComplete, bytesMax }) {
   const pair = readingPair()
   /** @type {(secret: Uint8Array, tail: { n: number, link: string }) => Uint8Array} */
   const entry = (secret, { n, link }) => join(unhex(tagOf(device, secret)), number(n, 8), shortBytes(link))
   const single = (/** @type {string} */ link) => entry(unhex(link), { n: 0, link })
   const entries = [
     ...open.map((tail) => entry(unhex(tail.to), tail)),
-    ...links.map(single),
+    ...links.slice(0, linksAheadMax).map(single),
     ...hidden.flatMap((tail) => tail.devices.map((each) => entry(sharedKey(asReadingKey(each), pair.secret), tail)))
   ]
   const count = Math.min(entriesMax, Math.floor((bytesMax - headBytes) / entryBytes))
@@ -52,7 +52,7 @@ export function makeCutoff(device, { snapshot, links, charters, open, hidden, is
     number(snapshot.revision, 8),
     shortBytes(snapshot.root),
     flags,
-    ...[...entries, ...charters.map(linkOfCharter).map(single)].slice(0, count)
+    ...[...entries, ...links.slice(linksAheadMax).map(single)].slice(0, count)
   )
 }
 
@@ -90,10 +90,7 @@ function findEntry({ entries }, device, secret) {
 }
 
 /** @type {(cutoff: Cutoff, device: string, link: string) => boolean} */
-const hasLink = (cutoff, device, link) => findEntry(cutoff, device, unhex(link))?.link === fingerprintOf(link)
-
-/** @type {(cutoff: Cutoff, device: string, signature: string) => boolean} */
-export const hasCharter = (cutoff, device, signature) => hasLink(cutoff, device, linkOfCharter(signature))
+export const hasLink = (cutoff, device, link) => findEntry(cutoff, device, unhex(link))?.link === fingerprintOf(link)
 
 /**
  * @param {Cutoff} cutoff

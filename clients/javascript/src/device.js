@@ -11,9 +11,9 @@ import { Encryption } from './encryption.js'
 import { SignetError } from './errors.js'
 import { Uploads } from './files/uploads.js'
 import { HeldFiles } from './held-files.js'
+import { Layers } from './hooks.js'
 import { Inbox } from './inbox.js'
 import { KeyRequests } from './key-requests.js'
-import { Messenger } from './messenger/messenger.js'
 import { Missing } from './missing.js'
 import { temporary } from './outbox.js'
 import { Outcomes } from './outcomes.js'
@@ -45,7 +45,7 @@ const closingMsMax = 5000
 const confirmMsMax = 20000
 const maintenanceMs = 3600000
 /** The rows of what an application displays. */
-const shownRows = /^(out|wish|upload|history|contact|group|charter|missing|aside)\/|^profile\/wished/
+const shownRows = /^(out|wish|upload|history|contact|group|charter|record|change|missing|aside)\/|^profile\/wished/
 /** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
 const [retryMsMin, retryMsMax] = [500, 30000]
 
@@ -82,8 +82,7 @@ export class Device {
   sender = notLoaded
   /** @type {Inbox} */
   inbox = notLoaded
-  /** @type {Messenger | undefined} */
-  messenger
+  layers = new Layers()
 
   /**
    * @param {import('./client.js').Signet} client @param {import('./events.js').Events} events @param {OwnStore} store
@@ -120,7 +119,8 @@ export class Device {
     this.uploads = create(Uploads)
   }
 
-  async load() {
+  /** @param {Record<string, Parameters<import('./parts.js').Create>[0]>} layers those above the core, by name, the lowest first */
+  async load(layers) {
     const { create, options } = this
     this.store.allowCreation?.(Boolean(options.create !== false || options.identity || options.recoveryKey))
     this.state = await State.open(this.store)
@@ -141,13 +141,16 @@ export class Device {
     this.outcomes = create(Outcomes)
     this.uploads.load()
     this.sender = create(Sender)
-    this.messenger = this.options.messenger ? create(Messenger) : undefined
+    for (const [name, Layer] of Object.entries(layers)) {
+      const layer = /** @type {{ hooks: object }} */ (create(Layer))
+      this.layers.all.unshift(Object.assign(layer, { [name]: layer }))
+    }
     this.inbox = new Inbox(this.state, unhex(this.self.permalink), this.directory, {
       handle: (/** @type {InboxEntry} */ entry) => this.receiver.take(entry).then(() => this.#finishCatchUp()),
       tellGone: (/** @type {any} */ gone) => {
-        if (!this.messenger?.handover.isPart(gone.link)) {
+        if (!this.layers.ask('expectsGone', gone.link)) {
           this.emit('gone', gone)
-          this.messenger?.noteGone()
+          this.layers.tell('gone')
         }
         this.#finishCatchUp()
       },
@@ -156,12 +159,12 @@ export class Device {
         this.restore.noteKnown(entry)
         this.#finishCatchUp()
       },
-      acknowledgeMax: () => Math.min(this.heldFiles.acknowledgeMax, this.messenger?.backlog.handledMax ?? Infinity),
+      acknowledgeMax: () => Math.min(this.heldFiles.acknowledgeMax, this.layers.ask('handledMax') ?? Infinity),
       report: (/** @type {SignetError} */ error) => this.report(error),
       isFirstDevice: this.self.isFirstDevice,
       hasOwnCursor: this.self.isFirstDevice || Boolean(this.self.stored.joined)
     })
-    await this.messenger?.history.load()
+    await this.layers.offer('load')
   }
 
   /** The handler for each topic. @type {Record<string, (payload: any) => void>} */
@@ -186,7 +189,7 @@ export class Device {
 
   /** The position of the inbox up to which the application has handled every message. */
   get handled() {
-    return Math.min(this.inbox.handled, this.messenger?.backlog.handledMax ?? Infinity)
+    return Math.min(this.inbox.handled, this.layers.ask('handledMax') ?? Infinity)
   }
 
   /** Call it when `open` is about to resolve, after which the application adds its listeners. */
@@ -222,9 +225,9 @@ export class Device {
     await this.onTheSide(connection, this.keys.announce(connection).catch(noteFailure))
     await this.onTheSide(connection, this.restore.publishLostKeys(connection).catch(noteFailure))
     await this.onTheSide(connection, this.self.settle(connection).catch(noteFailure))
-    // Before the inbox is read, because posts need their rosters.
+    // Before the inbox is read, because posts need their records.
     if (this.account.isUsed) await this.onTheSide(connection, this.account.load(connection))
-    await this.onTheSide(connection, this.restore.checkLastSent(connection))
+    await this.onTheSide(connection, this.layers.offer('prepare', connection))
     await this.onTheSide(connection, this.invitations.removeExpired(connection).catch(noteFailure))
     await this.onTheSide(connection, this.push.renew(connection).catch(noteFailure))
     if (connection.isOver) return
@@ -251,8 +254,7 @@ export class Device {
       this.#catchUpTarget = null
       this.keys.forget(target.time)
       this.keyRequests.dropOld()
-      this.restore.caughtUp()
-      this.messenger?.caughtUp(target.time)
+      this.layers.tell('caughtUp', target.time)
       if (target.time) this.heldFiles.expire(target.time)
     })
   }
@@ -264,14 +266,14 @@ export class Device {
     this.sender.begin()
     this.uploads.resume()
     this.ownDevices.begin()
-    this.messenger?.begin(connection)
+    this.layers.tell('begin', connection)
   }
 
   read() {
     const { connection } = this.attachment
     this.receiver.wake()
-    this.messenger?.backlog.resume()
-    if (connection && (this.messenger || this.events.has('message'))) this.#readOn(connection)
+    this.layers.tell('mayDeliver')
+    if (connection && (this.options.messenger || this.events.has('message'))) this.#readOn(connection)
   }
 
   /** @param {Connection} connection */
@@ -306,8 +308,7 @@ export class Device {
     const error = closedError()
     if (!this.closed) {
       this.#interrupt()
-      const handling = Promise.race([this.messenger?.backlog.whenIdle(), this.attachment.pause(closingMsMax)])
-      await Promise.all([this.inbox.stop(closingMsMax), handling, this.messenger?.contacts.sayGoodbye()])
+      await Promise.all([this.inbox.stop(closingMsMax), ...this.layers.tell('finishWork', closingMsMax)])
       const timeout = this.attachment.pause(closingMsMax)
       const unfinished = [
         this.account.flush(),
@@ -339,9 +340,10 @@ export class Device {
     this.closed = error
     this.#interrupt()
     clearTimeout(this.#timer)
-    for (const part of [this.attachment, this.sender, this.messenger, this.account]) part?.end(error)
+    for (const part of [this.attachment, this.sender, this.account]) part?.end(error)
+    this.layers.tell('end', error)
     this.inbox?.halt()
-    await this.messenger?.history.close()
+    await this.layers.offer('close')
     await this.state?.close()
     this.#onEnd(error, isReported)
   }

@@ -1,33 +1,22 @@
-import { keyForDevices, keyForGroup } from './box.js'
+import { keyForDevices } from './box.js'
 import { base64, hash, hex, unbase64 } from './crypto.js'
 import { SignetError } from './errors.js'
-import { membersOf } from './groups/rosters.js'
 import { mayShare } from './lineage.js'
 import { wrong } from './values.js'
 
 /**
- * The key of a queued message. `at`: when it was last validated. `audience`: a digest of its recipients.
- * @typedef {{ secret: string, head: string, at: number, audience?: string, devices?: string }} StoredKey
+ * The key of a queued message. `at`: when it was last validated. `audience`: a digest of its recipients. `version`: of a group.
+ * @typedef {{ secret: string, head: string, at: number, audience?: string, devices?: string, version?: { number: number, link: string } }} StoredKey
  * @typedef {{ sealed?: StoredKey, unreadableOn?: string[] }} Choice
  */
 
 /** @type {(key: import('./box.js').BoxKey) => StoredKey} */
-const storedKey = ({ secret, head }) => ({ secret: base64(secret), head: base64(head), at: Date.now() })
+export const storedKey = ({ secret, head }) => ({ secret: base64(secret), head: base64(head), at: Date.now() })
 const digestOf = (/** @type {unknown[]} */ ...values) => hex(hash('audience', JSON.stringify(values)).subarray(0, 16))
 
-/** Chooses for whom a message is encrypted, from what `Readers` and the rosters know now. docs/security/privacy.md has the table. */
+/** Chooses for whom a message is encrypted, from what `Readers` knows now. docs/security/privacy.md has the table. */
 export class Encryption {
-  static uses = /** @type {const} */ ([
-    'directory',
-    'events',
-    'groupKeys',
-    'keyRequests',
-    'objectKeys',
-    'readers',
-    'rosters',
-    'self',
-    'sender'
-  ])
+  static uses = /** @type {const} */ (['directory', 'events', 'keyRequests', 'layers', 'objectKeys', 'readers', 'self'])
 
   #parts
 
@@ -54,18 +43,10 @@ export class Encryption {
   }
 
   /** @param {any} message @returns {Choice} */
-  #forGroup({ group, sealed, isQuiet }) {
-    const { readers, sender, rosters, groupKeys } = this.#parts
-    if (!groupKeys && !sealed) throw wrong('A post needs Signet.open({ messenger: true })')
-    // Posts that precede this identity's own leaving still go out, although it is no longer in the roster.
-    if (!groupKeys || !rosters || (sealed && sender.isLeaving(group))) return { sealed }
-    const secret = groupKeys.choose(group, isQuiet)
-    // A member may be absent because a restore of the cluster has lost the identity, and not because it was erased.
-    const absent = membersOf(rosters.get(group)).filter((who) => readers.of(who).isAbsent)
-    return {
-      sealed: sealed?.secret === base64(secret) ? sealed : storedKey(keyForGroup(secret)),
-      unreadableOn: absent.flatMap((who) => readers.of(who).able)
-    }
+  #forGroup(message) {
+    const choice = this.#parts.layers.ask('keyForPost', message) ?? { sealed: message.sealed }
+    if (!choice.sealed) throw wrong('A post needs Signet.open({ messenger: true })')
+    return choice
   }
 
   /** @param {any} message @returns {Choice} */

@@ -23,9 +23,9 @@ export class KeyRequests {
     'attachment',
     'clock',
     'directory',
-    'handover',
     'heldFiles',
     'keys',
+    'layers',
     'missing',
     'objectKeys',
     'readers',
@@ -79,7 +79,7 @@ export class KeyRequests {
     const hasSpace = size < lockedCharactersMax
     if (hasSpace)
       state.set({ [`locked/${link}`]: { facts: toStored(facts), previous: hex(previous), came: Date.now() } })
-    else this.#parts.handover?.noteUnreadable(facts)
+    else this.#parts.layers.tell('unreadable', facts)
     // Without the head, the author can only tell its application.
     const note = { what: 'locked', device, link, n, previous: hex(previous), time, expires }
     sender.note(from, note, hasSpace ? headOf(bytes) : undefined)
@@ -178,10 +178,10 @@ export class KeyRequests {
 
   /** The inbox has been read to its end, so no answer is waiting there. */
   dropOld() {
-    const { state, clock, handover } = this.#parts
+    const { state, clock, layers } = this.#parts
     for (const [link, { facts, came }] of state.under('locked/')) {
       if (Math.min(facts.expires ?? Infinity, came + 2 * graceMs) > clock.reached) continue
-      handover?.noteUnreadable(fromStored(facts))
+      layers.tell('unreadable', fromStored(facts))
       this.drop(link)
     }
   }

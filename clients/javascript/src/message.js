@@ -1,4 +1,5 @@
 // Messages as the application sends and receives them.
+import { noteType } from './box.js'
 import { base64, hex, join, unbase64 } from './crypto.js'
 import { isToMany } from './envelope.js'
 import { ReceivedFile, readCard } from './files/received.js'
@@ -8,8 +9,8 @@ import { isHexId, textOf, wrong } from './values.js'
 /**
  * A queued message, with its body in base64. `isQuiet`: it is internal to the client. `quiet`: whose devices it does not wake.
  * @typedef {{ to: string, type: string, contentType: string, body: string, thread: string, replyTo: string, time: number, tag: string,
- *   expires?: number, privacy?: string, group?: string, sealed?: import('./encryption.js').StoredKey, isQuiet?: boolean, membership?: string, forDevice?: string,
- *   quiet?: string, admit?: object, under?: number, queueId?: string, isLast?: boolean, forVersions?: number,
+ *   expires?: number, privacy?: string, group?: string, sealed?: import('./encryption.js').StoredKey, isQuiet?: boolean, forDevice?: string,
+ *   quiet?: string, queueId?: string, forVersions?: number,
  *   replaces?: string, file?: string, version?: import('signet-client').Version }} Draft
  *
  * A draft with what the outbox has added to it.
@@ -68,6 +69,13 @@ export function draftOf(
     version: version && { ...version, previous: version.previous ?? '' }
   }
 }
+
+/** A control message for the client of `to`. It is always encrypted. @type {(to: string, fields: object, bytes?: Uint8Array) => Draft} */
+export const noteOf = (to, fields, bytes) => ({
+  ...draftOf(to, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType, privacy: 'required' }),
+  isQuiet: true,
+  quiet: 'all'
+})
 
 const versionOf = (/** @type {any} */ { permalink, version, link = new Uint8Array(0), previous }) => ({
   permalink: hex(permalink),

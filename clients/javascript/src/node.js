@@ -4,6 +4,7 @@ import { fileStore } from './file-store.js'
 import { nodeEncodings } from './node-encodings.js'
 
 Signet.namedStore = fileStore
+Signet.loadLayers = async () => (await import('./upper-layers.js')).upperLayers
 Object.assign(encodings, nodeEncodings)
 
 export { Signet }

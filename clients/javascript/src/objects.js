@@ -5,7 +5,7 @@ import { SignetError } from './errors.js'
 import { Message, fromStored } from './message.js'
 import { attempt, permalinkOf, wrong } from './values.js'
 
-/** @typedef {Pick<import('./device.js').Device, 'account' | 'attachment' | 'client' | 'messenger' | 'options' | 'receiver' | 'self'>} ObjectParts */
+/** @typedef {Pick<import('./device.js').Device, 'account' | 'attachment' | 'client' | 'layers' | 'options' | 'receiver' | 'self'>} ObjectParts */
 
 const behindMsMax = 20000
 
@@ -21,10 +21,10 @@ export const nextVersion = (before = { permalink: hex(random(32)), number: 0, li
  * Another device may have the key. A messenger's history also has the versions that it read before it kept their keys.
  * @param {ObjectParts} parts @param {any} entry @returns {Promise<import('./message.js').Facts>}
  */
-async function openVersion({ account, attachment, messenger, receiver }, entry) {
+async function openVersion({ account, attachment, layers, receiver }, entry) {
   const open = () => attempt(() => receiver.open(entry))
   const facts = open() ?? (await account.load(await attachment.attached()).then(open))
-  const stored = facts ? undefined : await messenger?.history.find(hex(entry.link))
+  const stored = facts ? undefined : await layers.ask('findInHistory', hex(entry.link))
   return facts ?? (stored ? fromStored(stored) : receiver.open(entry))
 }
 

@@ -1,10 +1,11 @@
 import { Answered } from './answered.js'
 import { makeBox, privateType } from './box.js'
+import { completedCopy } from './copies.js'
 import { base64, hex, join, unbase64, unhex } from './crypto.js'
 import { batchMessagesMax, bodyBytesMax, isTooLong, makeBatch, makeBody } from './envelope.js'
 import { SignetError } from './errors.js'
 import { restrictedType } from './lineage.js'
-import { newChanges } from './values.js'
+import { newChanges, sortable } from './values.js'
 
 /** The shortest pause before a message leaves again. */
 const secondTryMs = 500
@@ -181,7 +182,7 @@ export class Outbox {
 
   /** message: {to, type, contentType, body, thread, replyTo, time, expires, tag}, bytes in base64. Returns its id and what to store. */
   add (message, isOfEarlierRun = false) {
-    const id = String(++this.#lastId).padStart(15, '0')
+    const id = sortable(++this.#lastId)
     this.#messages.set(id, { ...message, id, notBefore: 0, isSecondTry: false, isOfEarlierRun })
     return { id, changes: withRow(`out/${id}`, message) }
   }
@@ -203,7 +204,18 @@ export class Outbox {
   /** Gives up a message that has never left. Returns what to store. */
   drop ({ id }) {
     this.#messages.delete(id)
-    return withRow(`out/${id}`, null)
+    return this.#dropCopy(id, withRow(`out/${id}`, null))
+  }
+
+  /** The copy that waits for the link of this message (copies.js). */
+  #copyOf (id) {
+    const next = this.#messages.get(sortable(Number(id) + 1))
+    return next?.copyOf === id ? next : undefined
+  }
+
+  #dropCopy (id, changes) {
+    const copy = this.#copyOf(id)
+    return copy && this.#messages.delete(copy.id) ? withRow(`out/${copy.id}`, null, changes) : changes
   }
 
   /**
@@ -255,14 +267,15 @@ export class Outbox {
     if (!sealed) return makeBody({ ...place, object, thread: unhex(thread), replyTo: unhex(replyTo) })
     const key = { secret: unbase64(sealed.secret), head: unbase64(sealed.head) }
     const box = makeBox(key, { signingKey: this.#device.publicKey, ...place }, { type, contentType, thread, replyTo, bytes: object.body })
+    // Stored data: a post of 0.4.0 that may have left must keep its bytes, with `membership`, `admit`, `charters` and `under`.
     const outside = group
-      ? { type: 'Say', contentType: '', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under })) }
+      ? { type: 'Say', contentType: '', body: join(JSON.stringify({ room: group, text: base64(box), membership, repeats, quiet, admit, charters, under, version: sealed.version })) }
       : { type: privateType, contentType: forDevice ? restrictedType : membership ?? (quiet && 'quiet'), body: box }
     return makeBody({ ...place, object: { ...object, ...outside } })
   }
 
-  /** The next batch: {root, bytes, messages: [{message, n, link}]}, or null if nothing may leave now. */
-  next (cluster, bytesMax, now) {
+  /** The next batch: {root, bytes, messages: [{message, n, link}], changes: what to store first}, or null if nothing may leave now. */
+  next (cluster, bytesMax, now, bytesWithCopyMax = bytesMax) {
     if (this.#heldUntil > now || this.#messages.size === 0) return null
     this.#wentBack.clear()
     const tails = new Map()
@@ -270,8 +283,10 @@ export class Outbox {
     const made = []
     let bytes = 1024
     let hasGroupKey = false
+    const changes = newChanges()
     for (const message of this.#messages.values()) {
-      if (held.has(message.to) || message.isOpen || message.notBefore > now || (message.sealed?.at === 0 && !message.outcome)) {
+      const original = message.copyOf !== undefined && made.at(-1)?.message.id === message.copyOf && made.at(-1)
+      if (held.has(message.to) || message.isOpen || (message.copyOf && !original) || message.notBefore > now || (message.sealed?.at === 0 && !message.outcome)) {
         held.add(message.to)  // later ones of the lane wait with it
         continue
       }
@@ -279,7 +294,8 @@ export class Outbox {
       if (message.group && hasGroupKey) break
       hasGroupKey ||= message.isGroupKey
       const lane = tails.get(message.to) ?? this.#lanes.get(message.to) ?? { n: 0, link: new Uint8Array(0) }
-      const { body, link } = this.#makeBody(message, cluster, lane)
+      const completed = original && completedCopy(message, { link: hex(original.link), n: original.n, private: Boolean(original.message.sealed) })
+      const { body, link } = this.#makeBody(completed ? { ...message, ...completed } : message, cluster, lane)
       // After a restore the cluster recognises an erased message by its link, so it must not get another number.
       if ((message.isErased || this.#erasures.get(message.link)) && hex(link) !== message.link) {
         this.#messages.delete(message.id)
@@ -287,11 +303,14 @@ export class Outbox {
         continue
       }
       bytes += body.length + 8
-      if (made.length === batchMessagesMax || (made.length > 0 && bytes > bytesMax)) break
+      const copy = this.#copyOf(message.id)
+      const lacksRoom = made.length + (copy ? 2 : 1) > batchMessagesMax || bytes + (copy ? body.length : 0) > (original ? bytesWithCopyMax : bytesMax)
+      if (made.length > 0 && (lacksRoom || copy?.isOpen)) break
+      if (completed) Object.assign(changes, this.decide(message, completed), this.decide(original.message, { copiedAs: completed.copied }))
       tails.set(message.to, { n: lane.n + 1, link })
       made.push({ message, n: lane.n + 1, previous: lane.link, body, link })
     }
-    return made.length === 0 ? null : { messages: made, ...makeBatch(this.#device, made) }
+    return made.length === 0 ? null : { messages: made, changes, ...makeBatch(this.#device, made) }
   }
 
   /** When something that waits may leave, or undefined. */
@@ -322,7 +341,7 @@ export class Outbox {
     const interrupted = new Set()  // lanes of which this batch held a message that was not taken
     const end = ({ message, n, previous, link }, how) => {
       this.#messages.delete(message.id)
-      withRow(`out/${message.id}`, null, changes)
+      this.#dropCopy(message.id, withRow(`out/${message.id}`, null, changes))
       this.#answered.add(message, { n, previous: hex(previous), link: how.link ?? hex(link) }, how, changes)
       if (message.outcome === 'refused' && !how.error) {
         untrue.push(new SignetError('untrue', `The message to ${message.to} was reported as refused, but the cluster has it as n = ${n}`,

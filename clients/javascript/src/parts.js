@@ -1,26 +1,14 @@
 // A device consists of parts. Each lists in `uses` what it needs of the others, and is given nothing else.
 
 /**
- * @typedef {import('./messenger/messenger.js').Messenger} Messenger
- * @typedef {Omit<import('./device.js').Device, 'messenger'>} Core
- * @typedef {'groups' | 'rosters' | 'charters' | 'proposals' | 'rooms' | 'groupKeys' | 'groupNotes' | 'groupPosts' | 'groupSync' | 'posts' |
- *   'unannounced' | 'unconfirmed' | 'lateMembers' | 'postConfirmations' | 'unprovenChanges' | 'gaps'} GroupPart
- * @typedef {GroupPart | 'history' | 'marks' | 'ownCopies' | 'contacts' | 'handover' | 'backlog'} MessengerPart
- * @typedef {Pick<Messenger, MessengerPart> & { messenger: Omit<Messenger, MessengerPart> }} OfMessenger
- * @typedef {readonly (keyof Core | keyof OfMessenger)[]} Names
+ * @typedef {import('./device.js').Device} Core
  * @typedef {<T>(Part: { uses: readonly string[], new (parts: any): T }) => T} Create
  */
 
 /**
- * What a part of every client gets. The parts of a messenger may be absent.
- * @template {Names} Used
- * @typedef {Pick<Core & Partial<OfMessenger>, Used[number]>} Parts
- */
-
-/**
- * What a part of a messenger gets.
- * @template {Names} Used
- * @typedef {Pick<Core & OfMessenger, Used[number]>} MessengerParts
+ * What a part of the core gets.
+ * @template {readonly (keyof Core)[]} Used
+ * @typedef {Pick<Core, Used[number]>} Parts
  */
 
 const deviceKey = Symbol()
@@ -34,7 +22,8 @@ function prototypeFor(names) {
     Object.defineProperty(prototype, name, {
       get() {
         const device = this[deviceKey]
-        const found = device[name] ?? device.messenger?.[name]
+        const found =
+          name in device ? device[name] : device.layers.all.find((/** @type {object} */ layer) => name in layer)?.[name]
         const value = typeof found === 'function' ? found.bind(device) : found
         if (value instanceof Object) Object.defineProperty(this, name, { value })
         return value

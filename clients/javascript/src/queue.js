@@ -17,7 +17,7 @@ export const isGroup = (/** @type {unknown} */ to) => typeof to === 'string' && 
  * as it needs them, and keeps its `queueId` on the way.
  */
 export class Queue {
-  static uses = /** @type {const} */ (['account', 'groupPosts', 'rosters', 'sender', 'state', 'uploads'])
+  static uses = /** @type {const} */ (['account', 'layers', 'sender', 'state', 'uploads'])
 
   #parts
   #idPrefix = hex(random(6))
@@ -29,8 +29,8 @@ export class Queue {
   }
 
   get size() {
-    const { sender, uploads, groupPosts } = this.#parts
-    return sender.pending + uploads.pending + (groupPosts?.pending ?? 0)
+    const { sender, uploads, layers } = this.#parts
+    return sender.pending + uploads.pending + (layers.ask('waiting')?.filter(({ draft }) => !draft.isQuiet).length ?? 0)
   }
 
   /**
@@ -38,14 +38,14 @@ export class Queue {
    * @param {string} to @param {any} content @param {import('signet-client').SendOptions} how @returns {Promise<any>}
    */
   add(to, content, how, queueId = `${this.#idPrefix}-${++this.#lastNumber}`) {
-    const { rosters, uploads, state } = this.#parts
+    const { layers, uploads, state } = this.#parts
     const group = isGroup(to) ? to : undefined
     if (group && how.version) throw wrong('Versions can be sent to people and bots, but not to groups')
-    if (group && !rosters) throw needsMessengerError()
-    const recipient = group && rosters ? rosters.joined(group).bot : to
+    const recipient = group ? layers.ask('roomOf', group) : to
+    if (group && !recipient) throw needsMessengerError()
     /** @type {(body: unknown, more?: object) => Draft} */
     const draft = (body, more) => ({
-      ...draftOf(recipient, body, more ? { ...how, ...more } : how),
+      ...draftOf(recipient ?? to, body, more ? { ...how, ...more } : how),
       group,
       queueId,
       quiet: group ? 'author' : undefined
@@ -74,19 +74,18 @@ export class Queue {
 
   /** @param {Draft} draft @param {boolean} [isOfEarlierRun] @returns {Promise<any>} */
   send(draft, isOfEarlierRun) {
-    const { groupPosts, sender } = this.#parts
-    return draft.group && groupPosts ? groupPosts.post(draft, isOfEarlierRun) : sender.send(draft, isOfEarlierRun)
+    const { layers, sender } = this.#parts
+    return (draft.group && layers.ask('post', draft, isOfEarlierRun)) || sender.send(draft, isOfEarlierRun)
   }
 
   /** By id. @returns {Map<string, Waiting>} */
   get #waiting() {
-    const { uploads, state, sender, groupPosts } = this.#parts
+    const { uploads, state, sender, layers } = this.#parts
     /** @type {Waiting[]} */
     const all = uploads.waiting
     for (const [name, draft] of state.under('out/'))
       all.push({ name: `out/${name}`, draft, cancel: draft.isOpen && ((error) => sender.cancel(name, error)) })
-    for (const [name, draft] of state.under('wish/'))
-      all.push({ name: `wish/${name}`, draft, cancel: groupPosts && ((error) => groupPosts.cancel(name, error)) })
+    all.push(...(layers.ask('waiting') ?? []))
     const shown = all.filter(({ draft }) => !draft.isQuiet).sort((a, b) => a.draft.time - b.draft.time)
     return new Map(shown.map((each) => [each.draft.queueId ?? each.name, each]))
   }

@@ -30,20 +30,16 @@ export class Receiver {
     'closed',
     'directory',
     'events',
-    'groupNotes',
-    'handover',
     'heldFiles',
     'isClosing',
     'keyRequests',
     'keys',
-    'messenger',
+    'layers',
     'missing',
     'objectKeys',
     'options',
-    'posts',
     'removals',
     'report',
-    'restore',
     'self',
     'state'
   ])
@@ -135,9 +131,9 @@ export class Receiver {
 
   /** @param {any} entry */
   async #take(entry) {
-    const { messenger, removals, self, keyRequests, heldFiles, restore, groupNotes } = this.#parts
-    if (messenger && entry.position <= self.stored.joined?.handed) return
-    restore.noteDelivery()
+    const { layers, options, removals, self, keyRequests, heldFiles } = this.#parts
+    if (options.messenger && entry.position <= self.stored.joined?.handed) return
+    layers.ask('delivered')
     const outside = factsOf(entry)
     if (entry.isAuthorForked) return this.refuse(outside, forkedIdentity, 'The author of a message cannot be verified')
     const standing = removals.standingOf(outside)
@@ -148,12 +144,11 @@ export class Receiver {
       facts = this.open(entry, undefined, undefined, outside)
     } catch (/** @type {any} */ error) {
       if (outside.contentType === restrictedType && error.reason === 'not_for_this_device') {
-        if (this.#parts.handover?.mayBeLatePart(outside)) keyRequests.ask(outside, entry.previous)
+        if (layers.ask('needsRestricted', outside)) keyRequests.ask(outside, entry.previous)
         return
       }
       if (error.reason === 'not_for_this_device') keyRequests.ask(outside, entry.previous)
       if (entry.object.file.length > 0 && keyRequests.isWaiting(outside.link)) await heldFiles.holdLocked(outside)
-      if (await groupNotes?.takeMembership(outside.contentType, outside, standing)) return
       return this.refuse(outside, error.reason ?? 'damaged', 'A private message cannot be decrypted')
     }
     await this.#dispatch(facts, standing)
@@ -161,14 +156,14 @@ export class Receiver {
 
   /** @param {import('./message.js').Facts} facts of an opened message @param {import('./cutoff.js').Standing} standing */
   async #dispatch(facts, standing) {
-    const { messenger, keyRequests, posts } = this.#parts
+    const { layers, options, keyRequests } = this.#parts
     const post = postIn(facts)
     const note = facts.private && facts.type === noteType ? readLine(facts.bytes) : undefined
-    if (post) await posts?.take(post, facts)
+    if (post) await layers.ask('takePost', post, facts)
     else if (note?.fields.what === 'locked') await keyRequests.answer(note.fields, note.bytes, facts)
     else if (note?.fields.what === 'unlock')
       await this.#takeUnlocked(await keyRequests.unlock(note.fields, note.bytes, facts))
-    else if (messenger) await messenger.take(facts, standing)
+    else if (options.messenger) await layers.offer('takeMessage', facts, standing)
     else if (!note) await this.hand(facts)
   }
 

@@ -1,4 +1,4 @@
-import { cutoffOf, hasCharter, makeCutoff, standingIn } from './cutoff.js'
+import { cutoffOf, makeCutoff, standingIn } from './cutoff.js'
 import { SignetError } from './errors.js'
 import { isHexId } from './values.js'
 
@@ -20,7 +20,7 @@ async function lanesOf(connection, device) {
 
 /** Writes the cutoff when this identity removes a device, and applies the cutoffs of others to their messages. */
 export class Removals {
-  static uses = /** @type {const} */ (['account', 'charters', 'directory', 'readers', 'rosters', 'self'])
+  static uses = /** @type {const} */ (['account', 'directory', 'layers', 'readers', 'self'])
 
   #parts
 
@@ -29,9 +29,9 @@ export class Removals {
     this.#parts = parts
   }
 
-  /** @param {Connection} connection @param {string} removed @param {{ links: string[], bytesMax: number }} how */
-  async describe(connection, removed, { links, bytesMax }) {
-    const { account, charters, directory, readers, self, rosters } = this.#parts
+  /** @param {Connection} connection @param {string} removed @param {number} bytesMax */
+  async describe(connection, removed, bytesMax) {
+    const { account, directory, layers, readers, self } = this.#parts
     const first = await lanesOf(connection, removed)
     await readers.refresh(
       connection,
@@ -39,7 +39,7 @@ export class Removals {
     )
     // Asked again, since whatever the device sends from now on is refused by its recipients.
     const { lanes, complete } = await lanesOf(connection, removed)
-    const open = [self.permalink, ...(rosters?.bots ?? [])]
+    const open = [self.permalink, ...layers.tell('publicLanes').flat()]
     const others = lanes.filter(({ to }) => !open.includes(to))
     const devicesOf = (/** @type {string} */ who) => {
       const { devices, paper } = directory.known(who)
@@ -48,28 +48,12 @@ export class Removals {
     const unused = (/** @type {string} */ to) => (complete ? [{ to, n: 0, link: '' }] : [])
     return makeCutoff(removed, {
       snapshot: { revision: account.known.highest, root: account.known.root },
-      links,
-      charters: charters?.needingProof(removed) ?? [],
+      links: layers.tell('signedBy', removed).flat(),
       open: open.flatMap((to) => lanes.find((each) => each.to === to) ?? unused(to)),
       hidden: others.map((tail) => ({ ...tail, devices: devicesOf(tail.to) })),
       isComplete: complete && lanes.length === first.lanes.length,
       bytesMax
     })
-  }
-
-  /**
-   * Those of the charters in a removed device's note that its removal names.
-   * @param {any[]} claimed @param {import('./message.js').Facts} facts
-   */
-  provenCharters(claimed, { from, device }) {
-    const cutoff = cutoffOf(this.#parts.directory.versions(from), device)
-    return claimed.filter(
-      (each) =>
-        cutoff &&
-        each?.device === device &&
-        typeof each.signature === 'string' &&
-        hasCharter(cutoff, device, each.signature)
-    )
   }
 
   /** @param {import('./message.js').Facts} facts @returns {import('./cutoff.js').Standing} */

@@ -3,21 +3,7 @@ import { unbase64 } from './crypto.js'
 import { readLine } from './values.js'
 
 /** Requests, and notes that have the same effect however often, and however late, they arrive. */
-const idempotent = [
-  'account',
-  'back',
-  'charter',
-  'confirm',
-  'confirmed',
-  'contact',
-  'leave',
-  'locked',
-  'marks',
-  'post',
-  'roster',
-  'want',
-  'who'
-]
+const idempotent = ['account', 'back', 'contact', 'locked', 'marks', 'want']
 const secrets = ['key', 'unlock']
 
 /** Returns the fields of a note that is sent directly, and otherwise undefined. @param {import('./message.js').Draft} message */

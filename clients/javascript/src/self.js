@@ -33,9 +33,9 @@ export class Self {
     'account',
     'clock',
     'directory',
-    'groupSync',
     'inbox',
     'invitations',
+    'layers',
     'options',
     'ownDevices',
     'readers',
@@ -239,7 +239,6 @@ export class Self {
       const removable = oldestFirst.filter((each) => devices.includes(each) && each !== paper)
       const remove = isFull ? ((await this.#findInvitation(connection, removable)) ?? removable[0]) : undefined
       await this.change(connection, { add: this.pair, also: pairOf(entry), remove })
-      if (remove) this.#parts.groupSync?.announceAll()
       // Another device may have saved since, and not yet for the new key.
       await account.load(connection, pairOf(entry))
     }
@@ -343,11 +342,11 @@ export class Self {
   }
 
   /**
-   * Publishes the next version, and returns it. `also` signs beside this device. `links` are messages of the removed device that it vouches for.
+   * Publishes the next version, and returns it. `also` signs beside this device.
    * @param {Connection} connection
-   * @param {{ add?: Pair, remove?: string, also?: Pair, links?: string[], equals?: boolean, profile?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} change
+   * @param {{ add?: Pair, remove?: string, also?: Pair, equals?: boolean, profile?: Uint8Array, recovery?: Uint8Array, retired?: Uint8Array }} change
    */
-  change(connection, { add, remove, also, links = [], ...fields }) {
+  change(connection, { add, remove, also, ...fields }) {
     return this.#inTurn(async () => {
       const versions = await this.#parts.directory.fetch(connection, unhex(this.permalink))
       const previous = this.#cacheProfile(versions)
@@ -383,12 +382,11 @@ export class Self {
       const make = (/** @type {Uint8Array | undefined} */ cutoff) =>
         makeVersion({ ...next, absent: unhex(absent.join('')), cutoff }).bytes
       const bytesMax = remove ? versionBytesMax - make(undefined).length - 32 : 0
-      const bytes = make(
-        remove ? await this.#parts.removals.describe(connection, remove, { links, bytesMax }) : undefined
-      )
+      const bytes = make(remove ? await this.#parts.removals.describe(connection, remove, bytesMax) : undefined)
       const newest = this.#cacheProfile(await this.#parts.directory.publish(connection, unhex(this.permalink), bytes))
       if (remove === this.key) return newest // the store is being closed
       if (add || remove) this.#parts.ownDevices.tellOthers()
+      if (remove) this.#parts.layers.tell('devicesChanged')
       this.#parts.state.shred({ published: base64(bytes) })
       await this.keep(equals ? { seeds: seeds.slice(0, 1) } : {})
       return newest

@@ -1,8 +1,7 @@
-import { noteType } from './box.js'
-import { join, unhex } from './crypto.js'
+import { unhex } from './crypto.js'
 import { isAbout, readReceipt } from './envelope.js'
 import { SignetError } from './errors.js'
-import { draftOf } from './message.js'
+import { noteOf } from './message.js'
 import { Outbox, hasOldKeys, keysMsMax, mayHaveBeenSent } from './outbox.js'
 import { Prover } from './prover.js'
 import { isRepeatableNote } from './repeatable-notes.js'
@@ -34,14 +33,9 @@ export class Sender {
     'closed',
     'emit',
     'encryption',
-    'groupPosts',
-    'groupSync',
-    'lateMembers',
-    'messenger',
+    'layers',
     'options',
     'outcomes',
-    'ownCopies',
-    'proposals',
     'readers',
     'report',
     'resends',
@@ -49,7 +43,6 @@ export class Sender {
     'self',
     'state',
     'stop',
-    'unconfirmed',
     'uploads'
   ])
 
@@ -93,16 +86,16 @@ export class Sender {
     return this.#outbox.size
   }
 
-  /** Whether the post with which this identity leaves a group is still waiting. @param {string} id */
-  isLeaving(id) {
-    return this.#outbox.some((/** @type {Outgoing} */ { group, isLast }) => isLast && group === id)
+  /** Whether a message still waits whose copy names this link. @param {string} link */
+  isWaiting(link) {
+    return this.#outbox.some((/** @type {Outgoing} */ { copiedAs }) => copiedAs === link)
   }
 
   /** It must not be sent again under another link. @param {string} link of a message that this identity has erased or unsent */
   noteErased(link) {
-    const { state, resends, unconfirmed } = this.#parts
+    const { state, resends, layers } = this.#parts
     resends.noteUnsent(link)
-    unconfirmed?.dropDraft(link)
+    layers.tell('erased', link)
     return state.save(this.#outbox.markErased(link))
   }
 
@@ -117,6 +110,8 @@ export class Sender {
       { ...draft, privacy: draft.privacy ?? this.#parts.options.privacy, isOpen: true },
       isOfEarlierRun
     )
+    const copy = this.#parts.layers.ask('copyOf', draft)
+    if (copy) Object.assign(changes, this.#outbox.add({ ...copy, isOpen: true, copyOf: id }, isOfEarlierRun).changes)
     const outcome = new Promise((resolve, reject) => this.#waiters.set(id, { resolve, reject }))
     mayBeUnawaited(outcome)
     // Queued before the store's write, which then includes the decision about the message if that needs no request.
@@ -136,12 +131,7 @@ export class Sender {
    * @param {string} to @param {object} fields @param {Uint8Array} [bytes] @param {object} [more]
    */
   note(to, fields, bytes, more) {
-    return this.send({
-      ...draftOf(to, join(JSON.stringify(fields), '\n', bytes ?? ''), { type: noteType, privacy: 'required' }),
-      isQuiet: true,
-      quiet: 'all',
-      ...more
-    })
+    return this.send({ ...noteOf(to, fields, bytes), ...more })
   }
 
   /** For a file, which is encrypted before its message is made. Throws what its message would be refused with. */
@@ -214,7 +204,8 @@ export class Sender {
       const batch = this.#outbox.next(
         connection.cluster,
         Math.min(this.#batchBytes, connection.packetBytesMax),
-        Date.now()
+        Date.now(),
+        connection.packetBytesMax - publishHeaderBytes
       )
       if (batch || !this.#outbox.undecided(Date.now()).some((each) => !undecided.includes(each))) return batch
     }
@@ -231,12 +222,12 @@ export class Sender {
 
   /** @param {Connection} connection @param {Outgoing[]} messages */
   async #decide(connection, messages) {
-    const { readers, self, groupPosts } = this.#parts
+    const { readers, self, layers } = this.#parts
     /** @type {(some: Outgoing[], field: string) => string[]} */
     const unique = (some, field) => [...new Set(some.map((each) => each[field]).filter(Boolean))]
     const outdated = messages.filter((each) => hasOldKeys(each, Date.now()))
     const possiblySent = outdated.filter(({ isOpen }) => !isOpen)
-    await groupPosts?.refresh(connection, unique(outdated, 'group'))
+    await layers.ask('refreshGroups', connection, unique(outdated, 'group'))
     if (connection.isOver) throw await connection.ended // The inbox may not have been read to its end.
     const people = unique(
       messages.filter(({ privacy, group }) => privacy !== 'off' && !group),
@@ -284,6 +275,7 @@ export class Sender {
    */
   #chooseKey(message, needsKey) {
     const { encryption, state } = this.#parts
+    if (!this.#outbox.find(message.id)) return // It was the copy of a message that has just been refused.
     try {
       const how = needsKey ? encryption.choose(message) : {}
       if (how.sealed) this.#outbox.check({ ...message, ...how }) // Without a new key, the check in `send` holds.
@@ -326,7 +318,7 @@ export class Sender {
    * @param {string} to @param {{ n: number, link: string }} tail
    */
   #syncLane(to, tail) {
-    const { state, uploads, groupPosts } = this.#parts
+    const { state, uploads, layers } = this.#parts
     const floor = state.get(`healed/${to}`)
     const found = this.#outbox.meet(to, tail, floor)
     if (!found) return
@@ -336,14 +328,13 @@ export class Sender {
     state.set({ [`lane/${to}`]: tail, [`healed/${to}`]: floor ?? found.from })
     this.#parts.emit('healed', { to })
     for (const message of found.doubtful ?? []) {
-      if (isRepeatableNote(message)) continue
+      if (isRepeatableNote(message) || !this.#outbox.find(message.id)) continue
       this.#refuse(message, mayHaveBeenSent(message))
-      this.#parts.messenger?.droppedNotes.replace(message)
+      layers.tell('dropped', message)
     }
     if (tail.n < found.from) return
-    this.#parts.proposals?.dropEarlier(to)
     // Files and posts wait outside the outbox. They are dropped in the write that moves the lane, or a restart would send them.
-    const drafts = [...uploads.dropEarlier(to), ...(groupPosts?.dropEarlier(to) ?? [])]
+    const drafts = [...uploads.dropEarlier(to), ...layers.tell('dropEarlier', to).flat()]
     const finishers = drafts.map((draft) => this.#prepareFinish(draft, mayHaveBeenSent(draft)))
     state.afterWrite(() => finishers.forEach((finish) => finish()))
   }
@@ -370,7 +361,7 @@ export class Sender {
 
   /** Sends the queued messages, one batch at a time. */
   async flush() {
-    const { restore } = this.#parts
+    const { restore, layers } = this.#parts
     const connection = this.#parts.attachment.connection
     this.#needsFlush = this.#isSending
     if (this.#isSending || !connection) return
@@ -380,8 +371,10 @@ export class Sender {
     try {
       if (this.#isNewConnection && restore.uncheckedLanes.list().length > 0) await this.#repairLanes(connection)
       for (let batch; (batch = await this.#next(connection));) {
-        await this.#parts.state.save({}) // The state behind the batch must be durable before it is sent.
-        const receipt = await restore.watchIndexes(() => this.#publish(connection, batch))
+        await this.#parts.state.save(batch.changes) // The state behind the batch must be durable before it is sent.
+        const takeReceipt = layers.ask('publishing')
+        const receipt = await this.#publish(connection, batch)
+        takeReceipt?.(receipt)
         const { changes, ended, untrue, behind, delayed } = this.#outbox.judge(batch, receipt, Date.now())
         if (delayed) this.#parts.report(new SignetError('delayed', `The node is not accepting messages (${delayed})`))
         if (receipt.quota) {
@@ -396,11 +389,13 @@ export class Sender {
         if (delayed === 'no_quorum') this.#parts.attachment.leave(connection)
         // Before the outcome is stored: after a crash in between, the message is accepted again as a duplicate.
         for (const { message, error, ...outcome } of ended) {
-          if (!error) this.#parts.encryption.accepted(message)
-          if (!error && this.#parts.messenger) await this.#parts.messenger.accepted(message, outcome)
-          if (error?.code === 'not_for_here') this.#parts.unconfirmed?.keepUnsend(message)
-          if (error && message.isLast) this.#parts.groupSync?.repeatLeave(message.group)
-          if (error?.code === 'file_missing') this.#parts.lateMembers?.forwardWithoutFile(message)
+          if (error) continue
+          this.#parts.encryption.accepted(message)
+          const copy =
+            message.copiedAs &&
+            ended.find((each) => each.message.copied === outcome.link && each.index === outcome.index)
+          if (layers.all.length > 0)
+            await layers.offer('accepted', message, outcome, copy && { link: copy.link, index: copy.index, n: copy.n })
         }
         await restore.noteResent(connection, batch, receipt)
         const finishers = ended.map(({ message, error, ...outcome }) => this.#prepareFinish(message, error, outcome))
@@ -490,6 +485,7 @@ export class Sender {
    */
   #prepareFinish(message, error, outcome) {
     const { id, to, tag, group, sealed, unreadableOn = [], isQuiet, version } = message
+    if (error) this.#parts.layers.tell('refused', message, error)
     const facts = error
       ? { to, tag, status: 'refused', error }
       : {
@@ -509,7 +505,6 @@ export class Sender {
       this.#waiters.delete(id)
       // A key lookup that is under way skips an unsynced lane, so the lane needs another flush.
       if (error && this.#syncedLanes.delete(to)) this.flush()
-      if (error && isQuiet) this.#parts.ownCopies?.noteRefusal(message, error)
       error ? waiter?.reject(error) : waiter?.resolve(facts)
       report?.()
     }

@@ -10,7 +10,7 @@ const textBytesMax = 2000
 const waitingMax = 1000
 
 export class Signals {
-  static uses = /** @type {const} */ (['attachment', 'contacts', 'directory', 'emit', 'keys', 'readers', 'self'])
+  static uses = /** @type {const} */ (['attachment', 'directory', 'emit', 'keys', 'layers', 'readers', 'self'])
 
   #parts
   #lastSent = 0
@@ -77,7 +77,7 @@ export class Signals {
       directory,
       self,
       keys,
-      contacts,
+      layers,
       readers
     } = this.#parts
     if (!connection) return
@@ -102,7 +102,7 @@ export class Signals {
     const { type, bytes } = openBox(box, place, keys)
     if (type === presenceType && from === self.permalink && textOf(bytes) === 'devices')
       await readers.refresh(connection, [from])
-    else if (type === presenceType) contacts?.hear(from, device, textOf(bytes))
+    else if (type === presenceType) layers.tell('presence', from, device, textOf(bytes))
     else this.#parts.emit('signal', { from, device, type, text: textOf(bytes) })
   }
 }

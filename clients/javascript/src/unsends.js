@@ -33,15 +33,14 @@ export class Unsends {
   static uses = /** @type {const} */ ([
     'attachment',
     'closed',
-    'history',
     'isClosing',
     'keyRequests',
-    'messenger',
+    'layers',
+    'options',
     'queue',
     'readers',
     'report',
     'resends',
-    'rosters',
     'self',
     'sender',
     'state'
@@ -79,18 +78,18 @@ export class Unsends {
     await steps().finally(() => this.#parts.isClosing || state.set({ [`erasing/${link}`]: null }))
   }
 
-  /** Resolves with false if the nodes had pruned the message, so that its recipient may have read it. @param {Place} message @returns {Promise<boolean>} */
+  /** Resolves with true only if nobody can have read the message. @param {Place} message @returns {Promise<boolean>} */
   async #eraseAllCopies(message) {
     const resent = this.#parts.resends.find(placeOf(message).link)
     if (!resent) return this.#erase(message)
-    const wasStored = await this.#eraseAllCopies(resent)
+    await this.#eraseAllCopies(resent)
     await this.#erase(message).catch(ignoreIfTooLate)
-    return wasStored
+    return false // The recipient may have read it before the restore.
   }
 
   /** @param {Place & { from?: string }} message */
   async #erase(message) {
-    const { attachment, resends, keyRequests, self, sender, messenger } = this.#parts
+    const { attachment, resends, keyRequests, self, sender, layers } = this.#parts
     const { link } = placeOf(message)
     const connection = await attachment.attached()
     const reason = await connection.request({
@@ -100,8 +99,8 @@ export class Unsends {
     keyRequests.drop(link)
     if ((message.from ?? self.permalink) === self.permalink) keyRequests.noteUnsent(link)
     await sender.noteErased(link)
-    await messenger?.deleteCopies(link)
-    return reason !== 'pruned'
+    await layers.ask('deleteCopies', link)
+    return reason === 'unseen' && !resends.hasMoved(link)
   }
 
   /** @param {import('signet-client').Place & { to: string }} sent */
@@ -126,7 +125,7 @@ export class Unsends {
 
   /** @param {Sent} sent */
   async #unsend(sent) {
-    const { attachment, messenger, resends, sender } = this.#parts
+    const { attachment, layers, resends, sender } = this.#parts
     const { link } = sent
     await this.#retry(() => attachment.attached())
     const resent = resends.find(link)
@@ -135,9 +134,9 @@ export class Unsends {
       await this.takeBack({ to: sent.to, group: sent.group, ...resent })
       resends.drop(link)
     }
-    if (sent.group) await messenger?.readInbox() // A removed author must fail before anything is erased.
+    if (sent.group) await layers.ask('readInbox') // A removed author must fail before anything is erased.
     await this.#unsendEarlierLinks(sent)
-    const { answered } = (await messenger?.takeBack(sent)) ?? {}
+    const { answered } = (await layers.ask('takeBack', sent)) ?? {}
     const result = await this.#eraseOrAsk(sent)
     await answered
     return result
@@ -145,7 +144,7 @@ export class Unsends {
 
   /** @param {Sent} sent */
   async #eraseOrAsk(sent) {
-    const { attachment, messenger, readers } = this.#parts
+    const { attachment, options, readers } = this.#parts
     const erase = () => this.#retry(() => this.#eraseAllCopies(sent))
     if (sent.group) {
       // Members delete their own copies when asked. Those on the nodes are erased as well.
@@ -158,7 +157,7 @@ export class Unsends {
       ignoreIfTooLate(error)
     }
     await this.#retry(async () => readers.refresh(await attachment.attached(), [sent.to]))
-    if (!messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)
+    if (!options.messenger || !readers.of(sent.to).readsNotes) await this.askToErase(sent)
     return 'asked'
   }
 
@@ -226,10 +225,10 @@ export class Unsends {
    * @param {{ to: string, group?: string, link: string }} post
    */
   async #unsendEarlierLinks({ to, group, link }) {
-    const { messenger, resends, state, rosters } = this.#parts
-    if (!group || !rosters?.isMember(group)) return
+    const { layers, resends, state } = this.#parts
+    if (!group || !layers.ask('isInGroup', group)) return
     for (const earlier of resends.earlierLinksOf(link))
-      if (!state.get(`unsend/${earlier}`)) await messenger?.takeBack({ to, group, link: earlier })
+      if (!state.get(`unsend/${earlier}`)) await layers.ask('takeBack', { to, group, link: earlier })
   }
 
   /**
@@ -237,9 +236,9 @@ export class Unsends {
    * @param {string} link @param {import('./message.js').Facts} note that holds the unsend
    */
   async followOtherDevice(link, note) {
-    const { resends, sender, history } = this.#parts
+    const { resends, sender, layers } = this.#parts
     // A post is not in the history if it was erased before it came back.
-    const sent = note.group ? note : await history?.find(link)
+    const sent = note.group ? note : await layers.ask('findInHistory', link)
     const resent = sent && resends.find(link)
     if (resent) this.#start({ to: sent.to, group: sent.group, ...resent })
     if (sent) await this.#unsendEarlierLinks({ to: sent.to, group: sent.group, link })

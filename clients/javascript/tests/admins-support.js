@@ -26,7 +26,7 @@ export async function startGroup(t) {
     await Promise.all(members.map((me, i) => me.send(id, posts[i])))
     for (const me of members) for (const post of posts) await has(me, post)
   }
-  /** The room gets the first steps of these changes together, and neither admin knows of the other's. */
+  /** The room gets these changes together, and neither admin knows of the other's. */
   async function concurrently(...changes) {
     await operate('bot', 'pause', 'room')
     const results = []
@@ -37,7 +37,7 @@ export async function startGroup(t) {
           ({ code }) => code
         )
       )
-      await until(async () => (await rowsOf(me.store, 'unconfirmed/')).length > 0)
+      await until(async () => (await rowsOf(me.store, 'change/')).some(({ attempt }) => attempt))
     }
     await operate('bot', 'resume', 'room')
     return Promise.all(results)

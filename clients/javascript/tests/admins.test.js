@@ -1,11 +1,9 @@
-// The admins of a group and their successors, also against a node that lies and members with modified clients.
+// The admins of a group and their successors.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
-import { isLaterChain, signCharter } from '../src/groups/charter.js'
-import { packed } from '../src/groups/roster-entries.js'
 import { links, startGroup } from './admins-support.js'
-import { changeAnswers, has, rowsOf, texts } from './messengers.js'
+import { groupsOf, has, rowsOf, texts } from './messengers.js'
 import { replaceRoomBot, silentUrl } from './restores.js'
 import { until } from './support.js'
 
@@ -50,28 +48,16 @@ test('concurrent changes by two admins converge', async (t) => {
 
 for (const other of ['promote', 'add']) {
   test(`a promotion holds although another device of the only admin calls ${other} at the same time`, async (t) => {
-    const { open, deviceOf, agree, concurrently, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+    const { open, agree, concurrently, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
     const laptop = await open(undefined, { identity: await ann.addDevice() })
     await until(() => viewOf(laptop))
     const change = other === 'promote' ? { promote: links(cat) } : { add: links(dan) }
     assert.deepEqual(await concurrently([ann, { promote: links(bob) }], [laptop, change]), ['done', 'done'])
-    if (other === 'promote') await agree([ann, bob, cat], [ann, bob, cat])
-    else await agree([ann, bob, cat, dan], [ann, bob])
+    if (other === 'add') await agree([ann, bob, cat, dan], [ann, bob])
+    else await agree([ann, bob, cat], viewOf(ann).admins[1] === bob.permalink ? [ann, bob, cat] : [ann, cat, bob])
     await until(() => viewOf(laptop).admins.includes(bob.permalink))
-    const { bot } = deviceOf(bob).messenger.rosters.get(id)
-    await until(async () => (await bob.query(bot, 'charter', { actor: `room/${id}` })).endsWith(' admin'))
   })
 }
-
-test('a promotion wins over a competing charter that changes only the successors, whatever their signatures', () => {
-  const charter = (admins, signature) => ({ admins, by: 'ann', signature })
-  for (const earlier of [[], [charter(['ann'], 'm')]]) {
-    const promotion = [...earlier, charter(['ann', 'bob'], 'a')]
-    const successorsOnly = [...earlier, charter(['ann'], 'z')]
-    assert.ok(isLaterChain(promotion, successorsOnly))
-    assert.ok(!isLaterChain(successorsOnly, promotion))
-  }
-})
 
 test('no successor is promoted if the only admin leaves while their promotion is pending', async (t) => {
   const { open, agree, id, ann, bob, cat } = await startGroup(t)
@@ -80,78 +66,19 @@ test('no successor is promoted if the only admin leaves while their promotion is
   await agree([bob, cat], [cat])
 })
 
-test('one of two admins adds a member again whose leave the room has not forwarded yet', async (t) => {
-  const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
-  await ann.changeGroup(id, { promote: links(bob) })
-  await agree([ann, bob, cat], [ann, bob])
-  // The room may handle the addition first although the leave was accepted first, so the leave is held back here.
-  const { sender } = deviceOf(cat)
-  const send = sender.send.bind(sender)
-  const held = []
-  const holding = t.mock.method(sender, 'send', (draft, ...rest) =>
-    draft.isLast || draft.type === 'Leave' ? Promise.resolve({ link: String(held.push(draft)) }) : send(draft, ...rest)
-  )
-  await cat.leaveGroup(id)
-  await ann.changeGroup(id, { add: links(cat) })
-  holding.mock.restore()
-  await Promise.all(held.map((draft) => send(draft)))
-  await until(() => viewOf(cat))
-  await agree([ann, bob, cat], [ann, bob])
-})
-
-test('a returning member believes the second admin who adds them, although that admin had been removed before them', async (t) => {
-  const { open, deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
-  await ann.changeGroup(id, { remove: links(bob) })
-  await agree([ann, cat], [ann])
-  await ann.changeGroup(id, { remove: links(cat) })
-  await until(() => !viewOf(cat))
-  await ann.changeGroup(id, { add: links(bob), promote: links(bob) })
-  await agree([ann, bob], [ann, bob])
-  await ann.close()
-  // After a restart, an app repeats a step that the room has carried out, so the charters and that step reach the new member.
-  const { groupSync, rooms } = deviceOf(bob).messenger
-  rooms.admit(id, links(cat), [])
-  groupSync.tellCharters(id, cat.permalink)
-  await until(() => deviceOf(cat).messenger.charters.current(id).admins.includes(bob.permalink))
-  await bob.changeGroup(id, { add: links(cat) })
-  await until(() => viewOf(cat)?.members.length === 3)
-  await agree([await open(ann.store), bob, cat], [ann, bob])
-})
-
 test('a handover is refused if another admin has just removed the new admin', async (t) => {
   const { agree, deviceOf, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
   await ann.changeGroup(id, { add: links(dan), promote: links(bob, cat) })
   await agree([ann, bob, cat, dan], [ann, bob, cat])
-  const { proposals } = deviceOf(ann).messenger
-  const holding = t.mock.method(proposals, 'advance', () => {})
+  const { upkeep } = groupsOf(deviceOf(ann))
+  const holding = t.mock.method(upkeep, 'start', () => {})
   const handover = ann.changeGroup(id, { promote: links(dan), demote: links(ann) })
-  await until(() => proposals.has(id))
   await bob.changeGroup(id, { remove: links(dan) })
   await until(() => viewOf(ann).members.length === 3)
   holding.mock.restore()
-  proposals.advance(id)
+  upkeep.start(id)
   await assert.rejects(handover, { code: 'invalid_argument' })
   await agree([ann, bob, cat], [ann, bob, cat])
-})
-
-test('the first of two proposed charters counts, although it has arrived before its predecessor', async (t) => {
-  const { deviceOf, agree, viewOf, id, ann, bob, cat } = await startGroup(t)
-  await ann.changeGroup(id, { promote: links(bob) })
-  await agree([ann, bob, cat], [ann, bob])
-  const sign = (me, previous, admins) =>
-    signCharter(id, previous, { admins: links(...admins), successors: [] }, deviceOf(me).self)
-  const predecessor = sign(ann, deviceOf(ann).messenger.charters.current(id), [bob, ann])
-  for (const [me, charter] of [
-    [ann, sign(ann, predecessor, [ann, bob, cat])],
-    [ann, predecessor],
-    [bob, sign(bob, predecessor, [bob])]
-  ]) {
-    const { groupSync, rooms } = deviceOf(me).messenger
-    await groupSync.postCharters(id, [charter], { proposal: 'step' }, rooms.managersOf(id, charter))
-    await me.send(id, charter.signature)
-    await has(cat, charter.signature)
-  }
-  assert.deepEqual(viewOf(cat).admins, links(ann, bob, cat))
 })
 
 test('a member who is newer than the backup learns of a removal that could not reach them', async (t) => {
@@ -174,8 +101,8 @@ test('a member who is newer than the backup learns of a removal that could not r
   await until(() => !viewOf(returned))
 })
 
-test('the last admin hands over when leaving, and the successor repairs a lost or restored room', async (t) => {
-  const { node, open, errors, agree, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
+test('the last admin hands over when leaving, and a lost or restored room gets that back', async (t) => {
+  const { node, agree, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
   backUp()
   await ann.leaveGroup(id)
   await agree([bob, cat], [bob])
@@ -183,14 +110,7 @@ test('the last admin hands over when leaving, and the successor repairs a lost o
   await agree([bob, cat, dan], [bob])
   await ann.close()
   await restore()
-  // Until the earlier admin returns, the room refuses the repair, and the successor forwards the posts.
-  await until(() => errors.some(({ what }) => /does not know this identity as an admin/.test(what)))
-  await until(async () => (await rowsOf(dan.store, 'restores'))[0].count > 0)
-  await cat.send(id, 'before the repair')
-  await has(dan, 'before the repair')
-  const returned = await open(ann.store)
   await agree([bob, cat, dan], [bob])
-  await returned.close()
   await replaceRoomBot(node)
   await agree([bob, cat, dan], [bob])
 })
@@ -214,70 +134,6 @@ test('a member who first connects after the erasure of the creator learns of the
   await operate('member', 'erase', ann.permalink)
   await bob.send(id, 'afterwards')
   await has(await open(dan.store), 'afterwards')
-})
-
-test("a node's claim that the admin is erased promotes nobody", async (t) => {
-  const { deviceOf, agree, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
-  const hide = (person) => (person.who === ann.permalink ? { ...person, versions: [], records: [] } : person)
-  const lie = changeAnswers(
-    t,
-    (topic, _, { people }) => topic === 'readers' && { changed: [ann.permalink.slice(0, 8)], people: people?.map(hide) }
-  )
-  for (const me of [bob, cat]) await me.send(id, `from ${me.permalink}`)
-  await has(bob, `from ${cat.permalink}`)
-  assert.deepEqual([viewOf(bob).admins, viewOf(cat).admins], [[], []])
-  // Neither an outsider nor the second successor can use the lie.
-  for (const me of [dan, cat]) {
-    const charter = signCharter(
-      id,
-      deviceOf(bob).messenger.charters.current(id),
-      { admins: links(me), successors: [] },
-      deviceOf(me).self
-    )
-    await deviceOf(me).sender.note(bob.permalink, { what: 'charter', group: id, charters: [charter] })
-  }
-  await bob.catchUp()
-  lie.restore()
-  for (const me of [ann, bob, cat]) await me.send(id, 'the lie has ended')
-  await agree([ann, bob, cat], [ann])
-})
-
-test('a successor, a former admin and a removed device cannot change the group, whatever the node forwards', async (t) => {
-  const { open, deviceOf, agree, id, ann, bob, cat, dan } = await startGroup(t)
-  const stolen = await open(undefined, { identity: await ann.addDevice() })
-  await ann.changeGroup(id, { promote: links(bob) })
-  await ann.changeGroup(id, { demote: links(bob) })
-  await stolen.close()
-  await ann.removeDevice(stolen.device)
-  await agree([ann, bob, cat], [ann])
-  const { charters, rosters, rooms, groupSync } = deviceOf(bob).messenger
-  const { chain } = charters.rowOf(id)
-  const sign = (signer, previous) =>
-    signCharter(id, previous, { admins: links(bob, dan), successors: [] }, deviceOf(signer).self)
-  const fork = sign(bob, chain[1])
-  const forgeries = [
-    [bob, [fork, sign(bob, fork)]],
-    [bob, [sign(bob, chain[2])]],
-    [bob, [{ ...sign(bob, chain[2]), by: ann.permalink }]],
-    [bob, [signCharter(id, chain[2], fork, { permalink: ann.permalink, pair: deviceOf(bob).self.pair })]],
-    [bob, chain.slice(0, 2)],
-    [bob, [null, 7, { number: -1, signature: '' }]],
-    [dan, [sign(stolen, chain[2])]]
-  ]
-  for (const [from, claimed] of forgeries) {
-    const { sender } = deviceOf(from)
-    sender.note(cat.permalink, { what: 'charter', group: id, charters: claimed })
-    await sender.note(
-      cat.permalink,
-      { what: 'roster', group: id, name: 'Taken', renamed: 9, bot: rosters.get(id).bot },
-      packed([[dan.permalink, 1]])
-    )
-  }
-  rooms.admit(id, [], links(ann))
-  await groupSync.postEntries(id, [[cat.permalink, 2]], {}, { remove: links(cat) })
-  await cat.catchUp()
-  await agree([ann, bob, cat], [ann])
-  assert.deepEqual(await rowsOf(dan.store, 'groupkey/'), [])
 })
 
 test('a post follows the changes in the inbox, also from a handler that blocks it', async (t) => {
@@ -307,7 +163,7 @@ test('a handler can await a change while further messages arrive, and a removed 
     handled.push(text === 'rename' ? await ann.changeGroup(id, { name: 'Crew' }) : text)
   )
   await cat.send(ann.permalink, 'rename')
-  await until(async () => (await rowsOf(ann.store, 'unconfirmed/')).length > 0)
+  await until(async () => (await rowsOf(ann.store, 'change/')).length > 0)
   await operate('status')
   await cat.send(ann.permalink, 'meanwhile')
   await operate('bot', 'resume', 'room')
@@ -323,7 +179,7 @@ test('an offline device that has missed its demotion changes nothing', async (t)
   await ann.changeGroup(id, { promote: links(bob), demote: links(ann) })
   const offline = await open(laptop.store, { url: await silentUrl(t), timeoutMs: 0 })
   const interrupted = assert.rejects(offline.changeGroup(id, { remove: links(cat) }), { code: 'closed' })
-  await until(async () => (await rowsOf(laptop.store, 'proposal/')).length > 0)
+  await until(async () => (await rowsOf(laptop.store, 'change/')).length > 0)
   await Promise.all([offline.close(), interrupted])
   const online = await open(laptop.store)
   await until(() => errors.some(({ code }) => code === 'not_authorized'))
@@ -332,15 +188,15 @@ test('an offline device that has missed its demotion changes nothing', async (t)
 
 test('a removal that is combined with an addition while offline applies to a post that survives a restart', async (t) => {
   const { open, agree, id, ann, bob, cat, dan } = await startGroup(t)
-  await ann.close()
+  await Promise.all([ann.close(), dan.close()])
   const offline = await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 })
   const interrupted = assert.rejects(offline.changeGroup(id, { add: links(dan), remove: links(cat) }))
-  await until(async () => (await rowsOf(ann.store, 'wish/')).length > 0)
+  await until(async () => (await rowsOf(ann.store, 'change/')).length > 0)
   await new Promise((onStored) => offline.send(id, 'secret', { onStored }).catch(() => {}))
   await Promise.all([offline.close(), interrupted])
   const online = await open(ann.store)
   await has(bob, 'secret')
-  await agree([online, bob], [ann])
+  await agree([online, bob, await open(dan.store)], [ann])
   await cat.catchUp()
   assert.ok(!texts(cat).includes('secret'))
 })
@@ -367,7 +223,7 @@ for (const isOffline of [false, true]) {
     const calls = [me.takeBack(sent), me.changeGroup(id, { remove: links(bob) }), me.leaveGroup(id)]
     const settled = Promise.allSettled(calls)
     if (isOffline) {
-      await until(async () => (await rowsOf(ann.store, 'wish/')).length > 0)
+      await until(async () => (await rowsOf(ann.store, 'change/')).length > 0)
       await Promise.all([me.close(), settled])
       await open(ann.store)
     } else await Promise.all(calls)
@@ -413,29 +269,39 @@ test('a successor who connects learns that the only admin was erased', async (t)
   await until(() => viewOf(again).admins.length === 0)
 })
 
-for (const isOnlyAdmin of [true, false]) {
-  test(`a restored store does not repeat its queued changes, with ${isOnlyAdmin ? 'one admin' : 'two admins'}`, async (t) => {
-    const { ann, bob, cat, id, open, agree, errors } = await startGroup(t)
-    const admins = isOnlyAdmin ? [ann] : [ann, bob]
-    if (!isOnlyAdmin) await ann.changeGroup(id, { promote: links(bob) })
-    await ann.close()
-    const offline = await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 })
-    offline.profile = 'queued'
-    offline.changeGroup(id, { remove: links(cat), name: 'Old' }).catch(() => {})
-    await until(async () => (await rowsOf(ann.store, isOnlyAdmin ? 'wish/' : 'proposal/')).length > 0)
-    await offline.close()
-    const backup = memoryStore()
-    await backup.write(await ann.store.load())
-    const online = await open(ann.store)
-    await agree([online, bob], admins, 'Old')
-    await online.changeGroup(id, { add: links(cat), name: 'New' })
-    await online.setProfile('newer')
-    await agree([online, bob, cat], admins, 'New')
-    await online.close()
-    const restored = await open(backup)
-    await restored.catchUp()
-    for (let round = 0; round < 2; ++round) await agree([restored, bob, cat], admins, 'New')
-    assert.equal((await bob.lookup(ann.permalink)).profile, 'newer')
-    if (!isOnlyAdmin) assert.ok(errors.some(({ code, group }) => code === 'fork' && group === id))
-  })
-}
+test('a restored store does not repeat its queued changes', async (t) => {
+  const { ann, bob, cat, id, open, agree, errors } = await startGroup(t)
+  await ann.close()
+  const offline = await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 })
+  offline.profile = 'queued'
+  offline.changeGroup(id, { remove: links(cat), name: 'Old' }).catch(() => {})
+  await until(async () => (await rowsOf(ann.store, 'change/')).length > 0)
+  await offline.close()
+  const backup = memoryStore()
+  await backup.write(await ann.store.load())
+  const online = await open(ann.store)
+  await agree([online, bob], [ann], 'Old')
+  await online.changeGroup(id, { add: links(cat), name: 'New' })
+  await online.setProfile('newer')
+  await agree([online, bob, cat], [ann], 'New')
+  await online.close()
+  const restored = await open(backup)
+  await until(() => errors.some(({ code, group }) => code === 'fork' && group === id))
+  await agree([restored, bob, cat], [ann], 'New')
+  assert.equal((await bob.lookup(ann.permalink)).profile, 'newer')
+})
+
+test('a post stays readable after the erasure of the member who has made its key', async (t) => {
+  const { open, operate, id, ann, bob, cat } = await startGroup(t)
+  await cat.close()
+  await bob.renewKey() // His next post then gets a new group key.
+  await bob.send(id, 'from Bob')
+  await has(ann, 'from Bob')
+  await ann.send(id, 'from Ann')
+  await has(bob, 'from Ann')
+  await Promise.all([ann.close(), bob.close()])
+  await operate('member', 'erase', bob.permalink)
+  const returned = await open(cat.store)
+  await has(returned, 'from Ann')
+  assert.deepEqual(returned.missing, [])
+})

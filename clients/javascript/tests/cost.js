@@ -42,7 +42,7 @@ export async function group(url, size) {
   const createMs = await timed(() => owner.createGroup('All', members))
   const posts = []
   while (posts.length < 5) posts.push(await timed(() => owner.send(owner.groups[0].id, text)))
-  const out = { createMs, postMs: median(posts), bytes: lastBatchBytes, readers: 0 }
+  const out = { createMs, firstPostMs: posts[0], postMs: median(posts), bytes: lastBatchBytes, readers: 0 }
   for (const store of stores) {
     const me = await open(store)
     await reading(me, 5)

@@ -7,9 +7,9 @@ import { readSnapshot } from '../src/account/snapshot.js'
 import { Connection } from '../src/connection.js'
 import { keyPair, ready, unhex } from '../src/crypto.js'
 import { Directory } from '../src/directory.js'
-import { Encryption } from '../src/encryption.js'
+import { GroupKeys } from '../src/groups/group-keys.js'
 import { GroupPosts } from '../src/groups/group-posts.js'
-import { Messenger } from '../src/messenger/messenger.js'
+import { Records } from '../src/groups/records.js'
 import { Posts } from '../src/groups/posts.js'
 import { Receiver } from '../src/receiver.js'
 import { Removals } from '../src/removals.js'
@@ -144,7 +144,6 @@ test('a queued message and a queued post are encrypted for the recipients as the
   const found = await open({ recoveryKey })
   await found.removeDevice(anna.device)
   await found.changeGroup(id, { remove: [ben.permalink] })
-  // Ben is told directly, but the author learns of the removal from the room, which forwards the owner's posts in order.
   await found.send(id, 'behind the removal')
   await Promise.all([has(found, 'behind the removal'), until(() => ben.groups.length === 0)])
   const said = t.mock.method(Posts.prototype, 'take').mock
@@ -186,7 +185,8 @@ test('a message that the cluster accepts late counts once, although it was encry
 test('a restored device asks for the keys that it has lost, and a later member gets none', async (t) => {
   const open = messengers(t, node)
   const store = memoryStore()
-  const [owner, anna, late] = [await open(), await open({ store }), await open()]
+  const lateStore = memoryStore()
+  const [owner, anna, late] = [await open(), await open({ store }), await open({ store: lateStore })]
   const id = await groupOf(owner, anna)
   const backup = await backupOf(store)
   await anna.renewKey()
@@ -199,23 +199,16 @@ test('a restored device asks for the keys that it has lost, and a later member g
   const listed = restored.missing.map(({ link }) => link)
   assert.deepEqual([listed.includes(direct.link), listed.includes(post.link)], [true, false])
 
-  // The node gives that post to somebody who was added afterwards.
-  const [earlier, facts] = said.calls.findLast((call) => call.arguments[0].author === owner.permalink).arguments
-  const { take } = Posts.prototype
-  said.restore()
-  const slipped = t.mock.method(Posts.prototype, 'take', async function (...post) {
-    if (this.lastOf(id, owner.permalink)[owner.device] === undefined)
-      await take.call(this, earlier, { ...facts, position: post[1].position - 0.5 })
-    return take.apply(this, post)
-  })
+  // Somebody who is added afterwards gets that post from the node, and asks for its key.
+  const { signed } = said.calls.findLast((call) => call.arguments[0].author === owner.permalink).arguments[0]
+  const key = Buffer.from(JSON.parse((await late.openSigned(signed)).text).text, 'base64url').toString('hex', 1, 17)
   await owner.changeGroup(id, { add: [late.permalink] })
-  await until(() => late.groups.length === 1)
-  slipped.mock.restore()
+  await late.send(owner.permalink, `${JSON.stringify({ what: 'want', group: id, key })}\n`, { type: 'signet.note' })
   await late.send(owner.permalink, 'follows the request')
   await has(owner, 'follows the request')
   await owner.send(late.permalink, 'follows the answer')
   await has(late, 'follows the answer')
-  assert.deepEqual([texts(late, id), late.missing.map(({ link }) => link)], [[], [post.link]])
+  assert.deepEqual(await rowsOf(lateStore, 'groupkey/'), [])
   assert.deepEqual(
     [...new Set(reasons(open))].filter((reason) => reason !== 'withheld'),
     ['not_for_this_device']
@@ -360,9 +353,10 @@ test('the snapshot is private, follows the devices, resists a rollback and is er
   assert.deepEqual(Object.keys(await contentsFor(store)), [
     'devices',
     'objects',
-    'contacts',
     'groups',
     'charters',
+    'records',
+    'contacts',
     'handoverLinks',
     'recoveryParts'
   ])
@@ -430,6 +424,7 @@ test('an erased member is sent no further group key', async (t) => {
   const store = memoryStore()
   const [owner, anna] = [await open({ store }), await open()]
   const id = await groupOf(owner, anna)
+  await owner.send(id, 'before')
   await anna.close()
   node.signet(['member', 'erase', anna.permalink, '--data', node.path('data')])
   await owner.send(id, 'afterwards')
@@ -444,8 +439,8 @@ test('no note of a stranger blocks the inbox, and a post whose connection ends i
   const [stranger, owner, anna] = [await open(), await open(), await open()]
   const id = await groupOf(owner, anna)
   const odd = { toString: 0 }
-  for (const what of ['want', 'key', 'leave', 'who', 'roster', 'marks', 'back', 'handover']) {
-    const fields = { what, group: id, key: odd, changes: odd, count: odd, name: odd, read: odd, link: odd }
+  for (const what of ['want', 'key', 'marks', 'back', 'handover']) {
+    const fields = { what, group: id, key: odd, nameKey: odd, read: odd, link: odd }
     await stranger.send(anna.permalink, `${JSON.stringify(fields)}\n${'k'.repeat(32)}`, { type: 'signet.note' })
   }
   await stranger.send(anna.permalink, 'behind them')
@@ -466,7 +461,7 @@ test('a malformed snapshot from a stolen device does not prevent a recovery', as
   const open = messengers(t, node)
   const stolen = await open()
   const recoveryKey = await stolen.makeRecoveryKey()
-  const forged = t.mock.getter(Messenger.prototype, 'snapshot', () => ({ contacts: [null] }))
+  const forged = t.mock.getter(Records.prototype, 'rows', () => [null])
   await stolen.setContact(stolen.permalink, 'Me')
   await stolen.close()
   forged.mock.restore()
@@ -507,11 +502,11 @@ test('a post of an earlier run has one outcome, whether it is refused before or 
   flush.restore()
 
   // The second post gets a key that is outdated, and is refused when the outbox chooses another.
-  const { choose } = Encryption.prototype
-  t.mock.method(Encryption.prototype, 'choose', function (message) {
+  const { keyFor } = GroupKeys.prototype
+  t.mock.method(GroupKeys.prototype, 'keyFor', function (message) {
     if (message.tag === 'before' || (message.tag === 'in' && message.sealed))
       throw new SignetError('not_a_member', 'This identity is not in the group')
-    const how = choose.call(this, message)
+    const how = keyFor.call(this, message)
     return message.tag === 'in' ? { sealed: { ...how.sealed, at: 0 } } : how
   })
   const outcomes = []

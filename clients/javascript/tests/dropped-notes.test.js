@@ -149,18 +149,6 @@ async function startGroup(t) {
   return { id, friend, openPhone, openFriend, errors }
 }
 
-test('a restored store tells a member of a queued removal', async (t) => {
-  const { id, friend, openPhone } = await startGroup(t)
-  const { release } = holdNotes(t, ['roster'])
-  const phone = await openPhone()
-  await phone.changeGroup(id, { remove: [friend.permalink] })
-  await phone.close()
-  assert.equal(friend.groups.length, 1)
-  release()
-  await openPhone()
-  await until(() => friend.groups.length === 0)
-})
-
 test('a restored store sends its queued request for a group key', async (t) => {
   const { id, friend, openPhone } = await startGroup(t)
   const { held, release } = holdNotes(t, ['want'])

@@ -76,7 +76,7 @@ export async function openHistory(store, options = {}) {
     options,
     clock: new Clock(),
     self: { permalink: idOf('me') },
-    rosters: { closeCircle: () => [idOf('member')] },
+    layers: { ask: () => [idOf('member')] },
     unsends: { eraseLater: () => {} },
     create: (Part) => new Part(device),
     emit: (name, value) => events.push({ name, ...value }),

@@ -6,7 +6,6 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Signet, memoryStore } from 'signet-client'
 import { fileStore } from '../src/file-store.js'
-import { initialCharter, readCharter } from '../src/groups/charter.js'
 import { State } from '../src/state.js'
 import { idOf, isOnDisk, openHistory, received, silentServer, temporaryDirectory } from './history-support.js'
 
@@ -255,17 +254,6 @@ for (const [release, expected] of Object.entries(JSON.parse(readFileSync(fixture
     }
   })
 }
-
-test('the charters that release 0.4.0 has signed are valid', async (t) => {
-  const path = join(temporaryDirectory(t), 'store')
-  copyFileSync(fixture('0.4.0.store'), path)
-  await using(fileStore(path), {}, async ({ state }) => {
-    const [[id, { chain }]] = state.under('charter/')
-    assert.equal(chain.length, 3)
-    for (const [i, charter] of chain.entries())
-      assert.deepEqual(readCharter(id, chain[i - 1] ?? initialCharter(id), charter), charter)
-  })
-})
 
 test('only the receipts that still wait count against their limit', async () => {
   await using(memoryStore(), {}, async ({ history, marks }) => {

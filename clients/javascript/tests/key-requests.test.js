@@ -6,7 +6,7 @@ import { headOf } from '../src/box.js'
 import { hex, unbase64 } from '../src/crypto.js'
 import { SignetError } from '../src/errors.js'
 import { factsOf } from '../src/message.js'
-import { has, texts, watchDevices } from './messengers.js'
+import { groupsOf, has, texts, watchDevices } from './messengers.js'
 import { Node, next, peopleAt, until } from './support.js'
 
 let node
@@ -144,7 +144,7 @@ for (const hasPosted of [true, false]) {
     await until(() => anna.groups.length === 1 && ben.groups.length === 1)
     await ben.lookup(anna.permalink)
     if (hasPosted) await ben.send(id, 'hello').then(() => has(ben, 'hello'))
-    const skipped = t.mock.method(deviceOf(ben).messenger.posts, 'take', () => {}).mock
+    const skipped = t.mock.method(groupsOf(deviceOf(ben)).posts, 'take', () => {}).mock
     await anna.send(id, 'of the erased author')
     await owner.send(id, 'of the owner')
     await until(() => skipped.callCount() === 2)
@@ -172,7 +172,7 @@ for (const isOvertaken of [false, true]) {
     const [owner, ben] = await Promise.all([open(), open({ store: { ...disk, write } })])
     const { id } = await owner.createGroup('Care', [ben.permalink])
     await until(() => ben.groups.length === 1)
-    const skipped = t.mock.method(deviceOf(ben).messenger.posts, 'take', () => {}).mock
+    const skipped = t.mock.method(groupsOf(deviceOf(ben)).posts, 'take', () => {}).mock
     await owner.send(id, 'forwarded')
     await until(() => skipped.callCount() === 1)
     const [{ signed, number }, { index }] = skipped.calls[0].arguments

@@ -4,7 +4,6 @@ import { File } from 'node:buffer'
 import { after, before, test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { hex } from '../src/crypto.js'
-import { GroupNotes } from '../src/groups/group-notes.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server } from './lifecycle/server.js'
 import { watchDevices } from './messengers.js'
@@ -58,12 +57,9 @@ for (const kind of ['message to an app', 'message to a messenger', 'post in a ne
     const { link } = await author.send(to, new File(['result'], 'result.txt'))
     await until(() => author.history(to).length > 0)
     await author.close()
-    // The reader does not know the group either, as when retention has deleted the roster.
-    const rosters = t.mock.method(GroupNotes.prototype, 'takeMembership', () => false).mock
     reader = await openReader()
     await until(() => reader.missing.some((each) => each.link === link) && reader.pending === 0)
     await reader.close()
-    rosters.restore()
     await runRule()
     author = await openAuthor()
     reader = await openReader()

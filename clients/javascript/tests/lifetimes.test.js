@@ -13,6 +13,7 @@ import { GroupKeys } from '../src/groups/group-keys.js'
 import { Posts } from '../src/groups/posts.js'
 import { makeVersion } from '../src/identity.js'
 import { Readers } from '../src/readers.js'
+import { Unsends } from '../src/unsends.js'
 import { textOf } from '../src/values.js'
 import { dayMs } from './lifecycle/calendar.js'
 import { Server, findFaketime } from './lifecycle/server.js'
@@ -166,17 +167,28 @@ test('a private object outlives the keys and the devices that it was sent to, an
   await until(async () => (await rowsOf(stores[0], 'objectkey/')).length === 0)
 })
 
-test('an invitation that is used too late says that its history is incomplete, and still brings the contacts', async (t) => {
+test('a history waits for its invitation, and is erased once no device can be owed it', async (t) => {
   const open = messengers(t, node)
-  const [phone, friend] = [await open(), await open()]
-  await phone.setContact(friend.permalink, 'Friend')
+  const store = memoryStore()
+  const [phone, friend] = [await open({ store, marks: false }), await open({ marks: false })]
+  await phone.send(friend.permalink, 'lasting')
+  for (const days of [10, 50]) await phone.send(friend.permalink, `for ${days} days`, { expires: Date.now() + days * dayMs })
   const identity = await phone.addDevice({ expiresInMs: 60 * dayMs })
+  await phone.addDevice({ expiresInMs: 20 * dayMs })
+  await phone.catchUp()
+  const parts = async () => Object.keys(await store.load()).filter((key) => key.startsWith('owed/'))
+  const before = await parts()
   await Promise.all([phone.close(), friend.close()])
   await pass(31)
-  await until(async () => (await server.status()).rows.dues === 0)
   const laptop = await open({ identity })
-  await until(() => open.errors.length > 0)
-  assert.deepEqual([open.errors.pop().reason, laptop.contacts[0].name], ['history', 'Friend'])
+  await has(laptop, 'lasting')
+  assert.deepEqual([texts(laptop), laptop.missing], [['lasting', 'for 50 days'], []])
+
+  const erasures = t.mock.method(Unsends.prototype, 'eraseLater').mock
+  await open({ store })
+  await until(async () => (await parts()).length === before.length / 2)
+  const erased = erasures.calls.map((call) => `owed/${call.arguments[0].link}`)
+  assert.deepEqual([...erased, ...(await parts())].sort(), before.sort())
 })
 
 test('the rule for read messages spares an unopened file and the account snapshot', async (t) => {
@@ -289,10 +301,10 @@ test('a recovery key without history gets no earlier group key, even if its devi
   const open = messengers(t, node)
   const { authorStore, recoveryKey, id } = await loseDeviceBeforePost(open, { history: false })
   const { of } = Readers.prototype
-  const { askForEarlierKeys } = Posts.prototype
-  t.mock.method(Posts.prototype, 'askForEarlierKeys', function () {
+  const { caughtUp } = Posts.prototype
+  t.mock.method(Posts.prototype, 'caughtUp', function () {
     Readers.prototype.of = () => ({ able: { includes: () => true } })
-    askForEarlierKeys.call(this)
+    caughtUp.call(this)
     Readers.prototype.of = of
   })
   const answer = t.mock.method(GroupKeys.prototype, 'answer')

@@ -59,6 +59,9 @@ export async function rowsOf(store, prefix) {
   return rows.map(([, text]) => JSON.parse(text))
 }
 
+/** The parts of the layer of groups. */
+export const groupsOf = (device) => device.layers.all.find(({ groups }) => groups)
+
 /** Returns a function that gives the inner device of a client that is opened later in this test. */
 export function watchDevices(t) {
   const { mock } = t.mock.method(Device.prototype, 'load')

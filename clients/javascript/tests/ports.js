@@ -11,7 +11,7 @@ const blockCount = 550
 const listen = (port) =>
   new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy()).unref()
-    server.on('error', (error) => (error.code === 'EADDRINUSE' ? resolve(undefined) : reject(error)))
+    server.on('error', (/** @type {any} */ error) => (error.code === 'EADDRINUSE' ? resolve(undefined) : reject(error)))
     server.listen(port, '127.0.0.1', () => resolve(server))
   })
 

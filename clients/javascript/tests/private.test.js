@@ -197,6 +197,29 @@ test('a store from a backup heals: lanes go on, a key is new, nothing counts twi
   assert.deepEqual(await collect(restored).until(1), ['welcome back'])
 })
 
+/** Resolves when the log has the end of this client's only session. */
+async function closeSession(client) {
+  const isClosed = (line) => line.includes('sessions_closed') && line.includes(client.permalink)
+  const hasSession = async () => !(await node.run(['log', node.path('data'), '--json'])).split('\n').some(isClosed)
+  await client.close()
+  await until(async () => !(await hasSession()))
+}
+
+test('an unsend does not report `erased` if the recipient has been connected, even without an acknowledgement', async (t) => {
+  const open = peopleAt(t, node)
+  const store = memoryStore()
+  const [author, reader] = [await open(), await open({ store })]
+  const sent = [await author.send(reader.permalink, 'first'), await author.send(reader.permalink, 'second')]
+  assert.equal(await sent[0].takeBack(), 'asked')
+  await closeSession(reader)
+  assert.equal(await sent[1].takeBack(), 'asked')
+  const requests = []
+  const again = await open({ store })
+  again.on('message', ({ type, replyTo }) => requests.push([type, replyTo]))
+  await until(() => requests.length === 2)
+  assert.deepEqual(requests, sent.map(({ link }) => ['signet.erase', link]))
+})
+
 test('messages are taken back and vanish, on all devices', async (t) => {
   const open = messengers(t, node)
   const [phone, friend, away] = [await open(), await open(), await peopleAt(t, node)()]
@@ -205,6 +228,7 @@ test('messages are taken back and vanish, on all devices', async (t) => {
   for (const each of all) await has(each, 'oops')
   await assert.rejects(friend.history()[0].takeBack(), /Only its author/)
   await all[1].history()[0].takeBack()
+  await closeSession(away)
   assert.equal(await (await phone.send(away.permalink, 'unread')).takeBack(), 'erased')
   const gone = next(phone, 'deleted', ({ reason }) => reason === 'expired')
   await phone.send(friend.permalink, 'brief', { expires: Date.now() + 4000 })
@@ -235,6 +259,7 @@ test('an unsend that is made offline is finished after a restart', async (t) => 
 test('an unsend outlasts a lost connection', async (t) => {
   const open = peopleAt(t, node)
   const [author, away] = [await open(), await open()]
+  await closeSession(away)
   const { mock } = t.mock.method(Connection.prototype, 'request')
   // The client itself ends a connection on which the inbox has changed, as after a restore.
   for (const code of ['disconnected', 'withheld', 'bad_delivery']) {

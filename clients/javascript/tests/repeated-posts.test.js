@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { SignetError } from '../src/errors.js'
-import { LateMembers } from '../src/groups/late-members.js'
+import { Unconfirmed } from '../src/groups/unconfirmed.js'
+import { Upkeep } from '../src/groups/upkeep.js'
 import { Prover } from '../src/prover.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { start } from './restores.js'
@@ -11,7 +12,7 @@ import { until } from './support.js'
 
 /** The group is newer than the backup. The author's laptop and the absent member do not read the posts before the restore. */
 async function restoreAfterPosts(t, posts) {
-  const { open: openAny, errors, backUp, restore } = await start(t)
+  const { open: openAny, backUp, restore } = await start(t)
   const stores = Object.fromEntries(['owner', 'author', 'laptop', 'absent'].map((name) => [name, memoryStore()]))
   const open = (name, options) => openAny({ store: stores[name], marks: false, ...options })
   const [owner, author, absent] = await Promise.all([open('owner'), open('author'), open('absent')])
@@ -30,11 +31,13 @@ async function restoreAfterPosts(t, posts) {
   // While its log is shorter than that index, the node answers that it may be behind, and the client waits for minutes.
   const other = await openAny({ messenger: false })
   await until(async () => (await other.send(other.permalink, 'filler')).index > index)
+  // The room refuses the resent posts, and the author's app is restarted before it has brought the record back.
+  const idle = t.mock.method(Upkeep.prototype, 'start', () => {}).mock
   const early = await open('author')
-  await until(() => errors.some(({ code, group }) => code === 'delayed' && group === id))
+  await until(async () => (await rowsOf(stores.author, 'unconfirmed/')).filter(({ isRefused }) => isRefused).length === posts.length)
   assert.deepEqual(texts(early), posts)
-  // The posts are also due if the author's app is restarted before the owner returns.
   await early.close()
+  idle.restore()
   return { id, devices: await Promise.all(['author', 'owner', 'absent', 'laptop'].map((name) => open(name))) }
 }
 
@@ -82,10 +85,10 @@ async function checkLostMemberIsReported(t) {
 test('the author of a resent post is told of a member whose identity the restore has lost', checkLostMemberIsReported)
 
 test('the author is also told if the connection ends right after the post is accepted again', (t) => {
-  const { noteResentPost } = LateMembers.prototype
-  t.mock.method(LateMembers.prototype, 'noteResentPost', function (connection, message) {
+  const { addResent } = Unconfirmed.prototype
+  t.mock.method(Unconfirmed.prototype, 'addResent', function (connection, message, ...rest) {
     if (message.tag === 'resent') connection.drop(new SignetError('disconnected', 'The test ends the connection'))
-    noteResentPost.call(this, connection, message)
+    addResent.call(this, connection, message, ...rest)
   })
   return checkLostMemberIsReported(t)
 })

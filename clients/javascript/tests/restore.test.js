@@ -1,12 +1,10 @@
-// GroupNotes, queues and account snapshots when the cluster or a device loses its newest state.
+// Groups, queues and account snapshots when the cluster or a device loses its newest state.
 import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileAt, memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { SignetError } from '../src/errors.js'
-import { GroupNotes } from '../src/groups/group-notes.js'
-import { LateMembers } from '../src/groups/late-members.js'
 import { Unconfirmed } from '../src/groups/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
@@ -35,8 +33,7 @@ test('after a restore, new posts and unsends arrive, later changes of groups hol
   anna = await open({ store: stores[1], marks: false })
   ben = await open({ store: stores[2], marks: false })
   await Promise.all([anna.send(young.id, 'to the young group'), ben.send(old.id, 'from the late member')])
-  for (const store of stores.slice(1))
-    await until(async () => (await rowsOf(store, 'unconfirmed/')).some(({ isRefused }) => isRefused))
+  await has(anna, 'from the late member')
   // Anna has been in the old group since before the backup, so only Ben is warned about it.
   const warned = () => errors.filter(({ what }) => /lost all earlier posts/.test(what)).map(({ group }) => group)
   await until(() => warned().length >= 2)
@@ -49,11 +46,12 @@ test('after a restore, new posts and unsends arrive, later changes of groups hol
   assert.deepEqual(texts(anna).sort(), ['from the late member', 'new', 'one', 'three', 'to the young group', 'two'])
 })
 
-test('a member who was added after the backup gets the posts, files and unsends that the room did not forward', async (t) => {
+test('a member who was added after the backup gets the posts, files and unsends before an admin is back', async (t) => {
   const { node, open, backUp, restore } = await start(t)
   const stores = [memoryStore(), memoryStore(), memoryStore(), memoryStore()]
   const openStore = (i) => open({ store: stores[i], marks: false })
-  let [owner, anna, ben] = await Promise.all([0, 1, 2].map(openStore))
+  const owner = await openStore(0)
+  let [anna, ben] = await Promise.all([1, 2].map(openStore))
   const { id } = await owner.createGroup('Care', [anna.permalink])
   backUp()
   const newcomer = await openStore(3)
@@ -70,24 +68,14 @@ test('a member who was added after the backup gets the posts, files and unsends 
   // The cluster does not know the newcomer's identity until its device has connected.
   assert.deepEqual((await anna.send(id, 'post')).unreadableOn, [newcomer.device])
   await anna.send(id, await fileAt(node.path('file')), { text: 'file' })
-  await anna.send(id, await fileAt(node.path('file')), { text: 'deleted file' })
   await anna.takeBack(regretted)
   await anna.send(id, 'last')
   await has(anna, 'last')
-  // The nodes no longer have the second file when the owner forwards its post.
-  const { forward } = LateMembers.prototype
-  let files = 0
-  t.mock.method(LateMembers.prototype, 'forward', function (post, file) {
-    forward.call(this, post, file && ++files === 2 ? 'f'.repeat(64) : file)
-  })
-  owner = await openStore(0)
-  await owner.send(id, 'repaired')
-  await Promise.all([has(ben, 'last'), has(ben, 'repaired'), has(ben, 'deleted file')])
-  assert.deepEqual(texts(ben), ['post', 'file', 'deleted file', 'last', 'repaired'])
+  await has(ben, 'last')
+  assert.deepEqual(texts(ben), ['post', 'file', 'last'])
   assert.deepEqual(shown.filter((text) => text !== 'regretted').sort(), texts(ben).sort())
   assert.equal(ben.history()[0].link, anna.history()[0].link)
   assert.equal(await (await ben.history()[1].file.blob()).text(), 'contents')
-  await until(async () => (await rowsOf(stores[0], 'late/')).length === 0)
 })
 
 test('a post with a reused number stays valid if its author is removed before the room has forwarded it', async (t) => {
@@ -109,36 +97,10 @@ test('a post with a reused number stays valid if its author is removed before th
   // The removal waits in the outbox, because a resumed room may handle the messages of two people in either order.
   const flush = t.mock.method(Sender.prototype, 'flush', () => {})
   const removed = owner.changeGroup(group.id, { remove: [anna.permalink] })
-  await until(() => owner.groups[0].members.length === 1)
   node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
   await has(owner, 'in time')
   flush.mock.restore()
   await Promise.all([removed, owner.send(group.id, 'last')])
-})
-
-test("a repair by one of the owner's devices does not cut off a member whom another has just added", async (t) => {
-  const { node, open } = await start(t)
-  const deviceOf = watchDevices(t)
-  const [phone, anna, ben] = await Promise.all([0, 1, 2].map(() => open({ marks: false })))
-  const laptop = await open({ identity: await phone.addDevice(), marks: false })
-  const group = await phone.createGroup('Team', [anna.permalink, ben.permalink])
-  await phone.changeGroup(group.id, { remove: [ben.permalink] })
-  await until(() => [laptop, anna].every(({ groups }) => groups[0]?.members.length === 2))
-  // A save first merges the account snapshot, which would tell the phone of the laptop's change.
-  const { account } = deviceOf(phone)
-  const unsaved = t.mock.method(account, 'changed', () => {}).mock
-  await account.flush()
-
-  node.signet(['bot', 'pause', 'room', '--data', node.path('data')])
-  await laptop.changeGroup(group.id, { add: [ben.permalink] })
-  assert.equal(phone.groups[0].members.length, 2)
-  deviceOf(phone).messenger.groupSync.requestRepair(group.id)
-  await phone.send(group.id, 'after the repair')
-  unsaved.restore()
-  node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
-  await until(() => anna.groups[0].members.length === 3)
-  await anna.send(group.id, 'welcome back')
-  await has(ben, 'welcome back')
 })
 
 test('a late member does not get a post again that a restore has renumbered', async (t) => {
@@ -630,7 +592,7 @@ test('an unsend finds a message that a restore has moved to another log index', 
   // The cluster does not have the first message now, and gets all three again with the next one.
   await author.takeBack(early)
   await author.send(reader.permalink, 'kept')
-  assert.equal(await author.takeBack(late), 'erased')
+  assert.equal(await author.takeBack(late), 'asked')
   await author.askToErase(asked)
   const again = await open({ store: readerStore, messenger: false })
   const read = []
@@ -662,27 +624,6 @@ test('a leave that a restore has rolled back before anybody read it is repeated'
   const members = (await openAll()).slice(0, 2)
   const sizes = () => members.flatMap(({ groups }) => groups.map((group) => group.members.length))
   await until(() => sizes().join() === '2,2,2,2')
-})
-
-test('a refused post is sent again in a group that its owner has left', async (t) => {
-  const { node, open } = await start(t)
-  const deviceOf = watchDevices(t)
-  const [owner, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
-  const { id } = await owner.createGroup('Care', [ben.permalink, anna.permalink])
-  await owner.leaveGroup(id)
-  await until(() => [anna, ben].every(({ groups }) => groups[0]?.members.length === 2))
-  // Ben posts a roster and a charter as the successor. If the new room refused them, he would repair it unasked.
-  await until(() => !deviceOf(ben).messenger.proposals.has(id))
-  await replaceRoomBot(node)
-  // The first request for a repair is lost, so the author has to ask again.
-  const { takeNote } = GroupNotes.prototype
-  const lost = t.mock.method(deviceOf(ben).messenger.groupNotes, 'takeNote', function (note, ...rest) {
-    if (note.what !== 'who' || !note.isRefused) return takeNote.call(this, note, ...rest)
-    lost.mock.restore()
-    anna.send(id, 'refused too')
-  })
-  await anna.send(id, 'refused at first')
-  await Promise.all([has(ben, 'refused at first'), has(ben, 'refused too')])
 })
 
 test('a key announcement that the cluster could not store is repeated', async (t) => {

@@ -1,16 +1,16 @@
-// GroupPosts when the operator removes the room bot, so that their rooms lose their members and their waiting posts.
+// Groups when the operator removes the room bot, so that their rooms lose their records and their waiting posts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
 import { GroupPosts } from '../src/groups/group-posts.js'
 import { Unconfirmed } from '../src/groups/unconfirmed.js'
-import { has, rowsOf, texts, watchDevices } from './messengers.js'
+import { Upkeep } from '../src/groups/upkeep.js'
+import { has, rowsOf, texts } from './messengers.js'
 import { replaceRoomBot, start } from './restores.js'
 import { next, until } from './support.js'
 
 test('a group works again after its bot was removed and deployed again', async (t) => {
   const { node, open } = await start(t)
-  const deviceOf = watchDevices(t)
   const [owner, anna] = [await open(), await open()]
   const { id } = await owner.createGroup('Care', [anna.permalink])
   await until(() => anna.groups.length === 1)
@@ -19,18 +19,14 @@ test('a group works again after its bot was removed and deployed again', async (
   await has(owner, 'hello')
   assert.deepEqual(texts(owner), ['hello'])
 
-  // The posts of a batch, which share a log index, are refused while a post that follows the repair is under way.
+  // The posts of a batch, which share a log index, are refused and keep their order.
   await replaceRoomBot(node)
-  await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
   const batch = [...'abcdefgh']
   await Promise.all(batch.map((text) => owner.send(id, text)))
-  deviceOf(owner).messenger.groupSync.requestRepair(id)
-  await owner.send(id, 'forwarded')
-  await node.run(['bot', 'resume', 'room', '--data', node.path('data')])
-  await has(anna, 'a')
+  await has(anna, 'h')
   await owner.send(id, 'last')
   await has(anna, 'last')
-  assert.deepEqual(texts(anna), ['hello', 'forwarded', ...batch, 'last'])
+  assert.deepEqual(texts(anna), ['hello', ...batch, 'last'])
 })
 
 test('the author is told of a post that was deleted with the bot, and of no other', async (t) => {
@@ -66,12 +62,12 @@ test('a refused post is sent again before one that was written while its author 
   await until(() => anna.groups.length === 1)
   await owner.close()
   await replaceRoomBot(node)
+  const idle = t.mock.method(Upkeep.prototype, 'start', () => {}).mock
   await anna.send(id, 'first')
   await until(async () => (await rowsOf(stores[1], 'unconfirmed/')).some(({ isRefused }) => isRefused))
-  await anna.send(owner.permalink, 'follows the request for a repair')
   await anna.close()
+  idle.restore()
   owner = await openStore(0)
-  await has(owner, 'follows the request for a repair')
   await owner.send(id, 'repaired')
   await has(owner, 'repaired')
   anna = await openStore(1, { timeoutMs: 0 })
@@ -91,6 +87,7 @@ for (const when of ['before', 'while', 'after']) {
     await until(() => anna.groups.length === 1)
     await owner.close()
     await replaceRoomBot(node)
+    const idle = t.mock.method(Upkeep.prototype, 'start', () => {}).mock
     const sent = await anna.send(id, 'regretted')
     await until(isRefused)
     if (when === 'before') await sent.takeBack()
@@ -101,7 +98,10 @@ for (const when of ['before', 'while', 'after']) {
       if (when === 'while') unsend ??= sent.takeBack()
     })
     const outcome = next(anna, 'outcome')
+    idle.restore()
+    // The notice of this change wakes Anna's client.
     owner = await open({ store, marks: false })
+    await owner.changeGroup(id, { name: 'Renamed' })
     await until(async () => !(await isRefused()))
     if (when !== 'before') await outcome
     if (when === 'after') await sent.takeBack()
@@ -142,74 +142,24 @@ test('an unsend that was deleted with the bot is repeated although its author po
   await until(() => texts(owner).join() === 'repaired')
 })
 
-for (const room of ['removed', 'empty', 'paused']) {
-  test(`a member leaves a group whose room is ${room}`, async (t) => {
-    const { node, open } = await start(t)
-    const [owner, anna, phone] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
-    const laptop = await open({ identity: await phone.addDevice(), marks: false })
-    const { id } = await owner.createGroup('Care', [anna.permalink, phone.permalink])
-    await until(() => [anna, phone, laptop].every(({ groups }) => groups.length === 1))
-    const bot = (...command) => node.run(['bot', ...command, '--data', node.path('data')])
-
-    if (room === 'paused') await bot('pause', 'room')
-    else await bot('remove', 'room', '--yes')
-    if (room === 'empty') node.deployRooms()
-    if (room === 'removed') await assert.rejects(phone.leaveGroup(id), { code: 'not_for_here' })
-    else await phone.leaveGroup(id)
-    // The removal deletes the waiting post without a refusal.
-    if (room === 'paused') await bot('remove', 'room', '--yes')
-    else await until(() => owner.groups[0].members.length === 2 && laptop.groups.length === 0)
-    if (room !== 'empty') node.deployRooms()
-
-    await anna.send(id, 'repairs the room')
-    await until(() => [owner, anna].every(({ groups }) => groups[0].members.length === 2) && laptop.groups.length === 0)
-    // The room forwards posts to the former member until it has handled the owner's request, which precedes this post.
-    await owner.send(id, 'follows the request')
-    await has(anna, 'follows the request')
-    await owner.send(phone.permalink, 'follows the forwarded posts')
-    await has(laptop, 'follows the forwarded posts')
-    const missing = laptop.missing.length
-    await anna.send(id, 'among two')
-    await has(owner, 'among two')
-    await owner.send(phone.permalink, 'goodbye')
-    await has(laptop, 'goodbye')
-    assert.ok(!texts(laptop).includes('among two'))
-    assert.equal(laptop.missing.length, missing)
-  })
-}
-
-for (const [change, room] of [
-  ['add', 'removed'],
-  ['remove', 'removed'],
-  ['add', 'paused']
-]) {
-  test(`a change (${change}) while the room bot is ${room} holds although another device repairs the room`, async (t) => {
-    const { node, open } = await start(t)
-    const [phone, anna, ben] = await Promise.all([1, 2, 3].map(() => open({ marks: false })))
-    const laptop = await open({ identity: await phone.addDevice(), marks: false })
-    const { id } = await phone.createGroup('Care', [anna.permalink, ...(change === 'remove' ? [ben.permalink] : [])])
-    await until(() => [anna, laptop].every(({ groups }) => groups.length === 1))
-
-    const changeGroup = () => laptop.changeGroup(id, { [change]: [ben.permalink] })
-    if (room === 'paused') {
-      await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
-      await changeGroup()
-    }
-    await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-    if (room === 'removed') {
-      await assert.rejects(changeGroup(), { code: 'not_for_here' })
-      await assert.rejects(changeGroup(), { code: 'not_for_here' }, 'The repeated call must not report success.')
-    }
-    node.deployRooms()
-    await phone.send(id, 'repairs the room')
-    await until(() => [phone, anna].every(({ groups }) => groups[0].members.length === (change === 'add' ? 3 : 2)))
-    await anna.send(id, 'after the change')
-    await has(phone, 'after the change')
-    await phone.send(ben.permalink, 'last')
-    await has(ben, 'last')
-    assert.equal(texts(ben).includes('after the change'), change === 'add')
-  })
-}
+test('changes and a leave are kept while the room bot is removed, and take effect when it is back', async (t) => {
+  const { node, open } = await start(t)
+  const [owner, anna, ben, cat] = await Promise.all([1, 2, 3, 4].map(() => open({ marks: false })))
+  const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
+  await until(() => [anna, ben].every(({ groups }) => groups.length === 1))
+  await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
+  for (const change of [{ add: [cat.permalink] }, { add: [cat.permalink] }, { name: 'Crew' }])
+    await assert.rejects(owner.changeGroup(id, change), { code: 'not_for_here' })
+  await assert.rejects(ben.leaveGroup(id), { code: 'not_for_here' })
+  assert.deepEqual(ben.groups, [])
+  node.deployRooms()
+  await anna.send(id, 'brings the record back')
+  const members = [owner, anna, cat].map(({ permalink }) => permalink).sort()
+  await until(() => [owner, anna, cat].every(({ groups: [group] }) => group?.name === 'Crew' && group.members.join() === members.join()))
+  await anna.send(id, 'among three')
+  await Promise.all([has(owner, 'among three'), has(cat, 'among three'), ben.catchUp()])
+  assert.ok(!texts(ben).includes('among three'))
+})
 
 test('the refusal of a post is not a message on the other devices of its author', async (t) => {
   const { node, open } = await start(t)

@@ -354,7 +354,7 @@ export class Signet {
   query (bot: string, name: string, options?: { text?: string, actor?: string }): Promise<string>
   /** Encrypted, delivered only to connected devices, and never stored. `to` may be a group of up to 32. */
   signal (to: string, type: string, text?: string): Promise<void>
-  /** erased: the nodes had no acknowledgement, although the recipient may just have read it. asked: between messengers, it is deleted automatically; otherwise the recipient gets what askToErase() sends. */
+  /** erased: nobody can have read it. asked: between messengers, it is deleted automatically; otherwise the recipient gets what askToErase() sends. */
   takeBack (sent: Place & { to: string, group?: string }): Promise<'erased' | 'asked'>
 
   /** For messengers: the messages of a chat, or of all chats. */

@@ -54,12 +54,12 @@ export class Account {
     'attachment',
     'closed',
     'directory',
-    'messenger',
+    'layers',
     'objectKeys',
     'onTheSide',
+    'options',
     'readers',
     'report',
-    'restore',
     'self',
     'state',
     'uploads'
@@ -91,8 +91,8 @@ export class Account {
 
   /** Other clients ask the node only when they need to. */
   get isUsed() {
-    const { messenger, objectKeys } = this.#parts
-    return Boolean(messenger) || this.known.revision > 0 || !objectKeys.isEmpty
+    const { options, objectKeys } = this.#parts
+    return Boolean(options.messenger) || this.known.revision > 0 || !objectKeys.isEmpty
   }
 
   /** Schedules a save. While offline, the save happens on the next connection. */
@@ -159,14 +159,15 @@ export class Account {
    * @param {Pair} [pair]
    */
   async #read(connection, mayRetry, pair = this.#parts.self.pair) {
-    const { directory, self, state, messenger, objectKeys, restore } = this.#parts
+    const { directory, self, state, layers, objectKeys } = this.#parts
+    const { messenger } = this.#parts.options
     /** @type {Head} */
     const head = await connection.ask('account', {})
     const { revision, root = '', size = -1 } = head
     if (!Number.isSafeInteger(revision) || (root && !(isHexId(root) && size >= 0 && size <= snapshotBytesMax)))
       throw new SignetError('untrue', 'The node describes the account snapshot incorrectly')
     this.#head = head
-    // An outdated snapshot that has been dealt with counts too, so the groups are repaired only once.
+    // An outdated snapshot that has been dealt with counts too, so the other devices are told only once.
     if (
       revision === this.known.revision &&
       root === this.known.root &&
@@ -193,8 +194,7 @@ export class Account {
         this.#report('is not encrypted to this device, so its object keys are not saved until another device connects')
       if (mustKeep) return undefined
     }
-    if (revision < this.#revisionFloor()) restore.snapshotIsOutdated((isAuthentic && snapshot.contents) || {})
-    else if (revision > 0 && !bytes) restore.snapshotIsOutdated()
+    if (revision < this.#revisionFloor() || (revision > 0 && !bytes)) layers.tell('snapshotIsOutdated')
     if (revision < this.#revisionFloor())
       this.#report(`is at revision ${revision}, but revision ${this.#revisionFloor()} was saved`)
     else if (revision > 0 && !root) this.#report('is lost')
@@ -267,11 +267,12 @@ export class Account {
 
   /** Returns whether it was valid. A stolen device must not prevent a recovery by saving one that is not. @param {Record<string, any>} contents */
   #merge({ objects = [], ...sections }) {
-    const { state, objectKeys, messenger } = this.#parts
+    const { state, objectKeys, layers } = this.#parts
     delete sections.devices
     try {
       objectKeys.merge(objects)
-      const others = messenger?.mergeSnapshot(sections) ?? sections
+      const used = layers.tell('mergeSnapshot', sections).flat()
+      const others = Object.fromEntries(Object.entries(sections).filter(([name]) => !used.includes(name)))
       if (!isSameJson(others, state.get('account/others') ?? {})) state.set({ 'account/others': others })
       return true
     } catch {
@@ -282,7 +283,7 @@ export class Account {
 
   /** @param {Connection} connection @param {boolean} mayRetry @param {string} [without] */
   async #write(connection, mayRetry, without) {
-    const { state, messenger, objectKeys, readers, self, uploads } = this.#parts
+    const { state, layers, objectKeys, readers, self, uploads } = this.#parts
     await readers.refresh(connection, [self.permalink])
     const replaces = await this.#read(connection, mayRetry)
     if (replaces === undefined) return
@@ -290,7 +291,7 @@ export class Account {
     const { identity } = self
     const { rows: objects, omitted } = objectKeys.snapshot
     if (omitted > 0) this.#report('omits the newest keys of objects from people who are not contacts')
-    const sections = { objects, ...state.get('account/others'), ...messenger?.snapshot }
+    const sections = Object.assign({ objects }, state.get('account/others'), ...layers.tell('snapshot'))
     const contents = { devices: identity.devices.filter((each) => each !== without).sort(), ...sections }
     const isEmpty = Object.values(sections).every((section) => !section?.length)
     if ((isEmpty && this.known.highest === 0) || contents.devices.length === 0) return

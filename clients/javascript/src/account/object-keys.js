@@ -16,7 +16,7 @@ export const strangerKeysMax = 10000
  * has the author and the log index of its first message.
  */
 export class ObjectKeys {
-  static uses = /** @type {const} */ (['account', 'clock', 'messenger', 'readers', 'self', 'state'])
+  static uses = /** @type {const} */ (['account', 'clock', 'options', 'readers', 'self', 'state'])
 
   #parts
 
@@ -64,8 +64,10 @@ export class ObjectKeys {
    * @returns {{ rows: Row[], omitted: number }}
    */
   get snapshot() {
-    const { state, messenger } = this.#parts
-    const { contacts } = messenger?.snapshot ?? state.get('account/others') ?? {}
+    const { state, options } = this.#parts
+    const contacts = options.messenger
+      ? state.under('contact/').map(([, each]) => each)
+      : state.get('account/others')?.contacts
     const known = new Set(Array.isArray(contacts) ? contacts.map((contact) => contact?.name && contact.who) : [])
     const all = this.#rows
     const ofStrangers = all

@@ -15,17 +15,7 @@ const lifetimeMsMax = 3650 * dayMs
  * so an interrupted call is undone.
  */
 export class Invitations {
-  static uses = /** @type {const} */ ([
-    'account',
-    'attachment',
-    'clock',
-    'handover',
-    'keys',
-    'messenger',
-    'readers',
-    'self',
-    'state'
-  ])
+  static uses = /** @type {const} */ (['account', 'attachment', 'clock', 'keys', 'layers', 'readers', 'self', 'state'])
 
   #parts
   /** The keys of the invitations that are being made. @type {Set<string>} */
@@ -38,12 +28,12 @@ export class Invitations {
 
   /** @param {{ expiresInMs?: number }} how */
   async make({ expiresInMs = lifetimeMsDefault }) {
-    const { messenger, attachment } = this.#parts
+    const { layers, attachment } = this.#parts
     if (!(typeof expiresInMs === 'number' && expiresInMs >= 60000 && expiresInMs <= lifetimeMsMax))
       throw wrong(`expiresInMs must be between one minute and ten years, not ${expiresInMs}`)
     return withConnection(attachment, async (current) => {
       // A messenger hands its history over, so it first reads all of it.
-      const connection = (await messenger?.readInbox()) ?? current
+      const connection = (await layers.ask('readInbox')) ?? current
       const pair = keyPair()
       this.#making.add(hex(pair.publicKey))
       return this.#make(connection, pair, Math.ceil(expiresInMs / 60000)).finally(() =>
@@ -54,7 +44,7 @@ export class Invitations {
 
   /** @param {Connection} connection @param {import('../self.js').Pair} pair @param {number} minutes */
   async #make(connection, pair, minutes) {
-    const { keys, state, readers, self, clock, account, handover, messenger } = this.#parts
+    const { keys, state, readers, self, clock, account, layers } = this.#parts
     const key = hex(pair.publicKey)
     const reading = readingPair()
     await keys.announce(connection, { isRenewed: true })
@@ -73,12 +63,12 @@ export class Invitations {
     await account.save(connection)
     const old = readers.inboxEnd
     // The invitation has no key for the messages since the renewal above, so the handover must have them.
-    await messenger?.readInbox()
+    await layers.ask('readInbox')
     const later = isPrivate && {
       update: equals ? self.stored.update : undefined,
       keys: [...earlier, reading].map(({ secret }) => hex(secret)),
       old,
-      handed: await handover?.give(key)
+      handed: await layers.ask('giveHistory', key)
     }
     const expires = now + minutes * 60000
     await state.save({ [`invitation/${key}`]: expires })

@@ -11,8 +11,7 @@ const sendingMsMax = 5000
 /**
  * Lists and removes the devices of this identity, and reports their changes.
  *
- * Durable: `reported/EVENT`, the version of the identity up to which a listener has had that event; and `removing/KEY`, until the
- * groups have been told of that removal.
+ * Durable: `reported/EVENT`, the version of the identity up to which a listener has had that event.
  */
 export class OwnDevices {
   static uses = /** @type {const} */ ([
@@ -21,9 +20,8 @@ export class OwnDevices {
     'directory',
     'emit',
     'events',
-    'groupSync',
     'invitations',
-    'messenger',
+    'layers',
     'onTheSide',
     'readers',
     'recoveryKeys',
@@ -67,48 +65,36 @@ export class OwnDevices {
 
   /** @param {string} key */
   remove(key) {
-    const { attachment, messenger, self, account, state } = this.#parts
+    const { attachment, layers, self, account } = this.#parts
     let wasListed = false
     return withConnection(attachment, async (connection) => {
-      await messenger?.catchUp(connection)
+      await layers.ask('catchUp', connection)
       if (key === self.key) return this.#removeThisDevice(connection)
       await this.#parts.onTheSide(connection, account.load(connection))
-      await state.save({ [`removing/${key}`]: true })
       const isListed = (await self.newest(connection)).devices.includes(key)
       wasListed ||= isListed
       // An earlier attempt may have succeeded. Otherwise `change` refuses a key that is not listed.
       if (isListed || !wasListed) await self.change(connection, { remove: key })
-      this.#finishRemoval(key)
       await account.save(connection)
     })
   }
 
   /** @param {Connection} connection */
   async #removeThisDevice(connection) {
-    const { groupSync, account, self, sender } = this.#parts
+    const { account, self, sender } = this.#parts
     const others = (await this.list(connection)).filter(({ key }) => key !== self.key)
     if (others.every(({ kind, isInterrupted }) => kind === 'invitation' || isInterrupted))
       throw wrong(
         'The last device of an identity cannot be removed, and an unused invitation is no device; add another device or a recovery key first'
       )
-    // No other device may be left to do this afterwards.
-    const links = await groupSync?.announceAll()
     await account.save(connection, self.key)
     await sender.whenIdle(sendingMsMax)
     // The node may close the connection before it answers.
-    await self.change(connection, { remove: self.key, links }).catch(ignoring('revoked_key'))
-  }
-
-  /** @param {string} key */
-  #finishRemoval(key) {
-    const { self, groupSync, state } = this.#parts
-    if (!self.identity.devices.includes(key)) groupSync?.announceAll()
-    state.set({ [`removing/${key}`]: null })
+    await self.change(connection, { remove: self.key }).catch(ignoring('revoked_key'))
   }
 
   /** On a new connection. */
   begin() {
-    for (const [key] of this.#parts.state.under('removing/')) this.#finishRemoval(key)
     if (this.#hasUntoldChange) this.tellOthers()
   }
 

@@ -9,9 +9,8 @@ export class RecoveryKeys {
     'account',
     'attachment',
     'directory',
-    'handover',
     'keys',
-    'messenger',
+    'layers',
     'readers',
     'self',
     'state'
@@ -49,8 +48,8 @@ export class RecoveryKeys {
 
   /** @param {{ history?: boolean, replace?: string }} how */
   async #make({ history = false, replace }) {
-    const { account, directory, keys, readers, state, handover, messenger, attachment, self } = this.#parts
-    const connection = await (messenger?.readInbox() ?? attachment.attached())
+    const { account, directory, keys, readers, state, layers, attachment, self } = this.#parts
+    const connection = await (layers.ask('readInbox') ?? attachment.attached())
     await readers.refresh(connection, [])
     const recoveryKey = makePaper(self.permalink)
     const { paper: current, devices } = await self.newest(connection)
@@ -74,7 +73,7 @@ export class RecoveryKeys {
     if (history)
       await keys
         .publish(connection, recoveryKey.pair, recoveryKey.reading)
-        .then(() => handover?.giveToRecoveryKey(hex(recoveryKey.pair.publicKey)))
+        .then(() => layers.ask('giveHistoryToRecoveryKey', hex(recoveryKey.pair.publicKey)))
         .catch(rethrowWithKey)
     await withConnection(attachment, async (latest) => {
       await account.save(latest)

@@ -1,10 +1,10 @@
-import { nameOfKey } from '../box.js'
+import { keyForGroup, nameOfKey } from '../box.js'
 import { earliest, hasPassed } from '../clock.js'
-import { hash, hex, number, random, unhex } from '../crypto.js'
+import { base64, hash, hex, number, random, unhex } from '../crypto.js'
+import { storedKey } from '../encryption.js'
 import { addresseesOf } from '../lineage.js'
 import { graceMs } from '../reading-keys.js'
 import { dayMs, fingerprintOf, isHexId, isSameJson } from '../values.js'
-import { changesOf, membersOf } from './rosters.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -19,20 +19,19 @@ const isNewer = (one, other) => ((one.position ?? 0) - (other.position ?? 0) || 
 
 /**
  * The keys of groups (docs/protocol.md, 17.3), under `groupkey/NAME`:
- * {group, secret, audience, announced, changes, version, by, made, came, position, isUsed, devices, superseded}.
+ * {group, secret, audience, announced, by, made, came, position, isUsed, devices, superseded}.
  * `devices` are those that it is for, if this device has posted with it.
  */
 export class GroupKeys {
   static uses = /** @type {const} */ ([
     'attachment',
-    'charters',
+    'changes',
     'directory',
     'inbox',
     'messenger',
     'posts',
-    'proposals',
     'readers',
-    'rosters',
+    'records',
     'self',
     'sender',
     'state'
@@ -41,7 +40,7 @@ export class GroupKeys {
   #parts
   #asked = new Set()
 
-  /** @param {import('../parts.js').MessengerParts<typeof GroupKeys.uses>} parts */
+  /** @param {import('./groups.js').GroupParts<typeof GroupKeys.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
@@ -56,9 +55,9 @@ export class GroupKeys {
     this.#parts.state.set({ [`groupkey/${nameOfKey(unhex(key.secret))}`]: key })
   }
 
-  /** The devices of an erased member are left out like removed ones. @param {import('./rosters.js').Roster} roster */
-  #recipientsOf(roster) {
-    return membersOf(roster).filter((who) => !this.#parts.readers.of(who).isAbsent)
+  /** The devices of an erased member are left out like removed ones. @param {string} group */
+  #recipientsOf(group) {
+    return this.#parts.records.peopleOf(group).members.filter((who) => !this.#parts.readers.of(who).isAbsent)
   }
 
   /** The present devices of these members, and the digests of them and of their encryption keys. @param {string[]} members */
@@ -78,25 +77,38 @@ export class GroupKeys {
     }
   }
 
+  /** Keeps the key of a post if it is still valid. @param {import('../message.js').Draft} post @returns {import('../encryption.js').Choice} */
+  keyFor({ group = '', sealed, isQuiet = false }) {
+    const { readers, records } = this.#parts
+    const newest = records.find(group)?.versions.at(-1)
+    // Stored data: the room refuses a post of 0.4.0, which is then sent again.
+    if (sealed && !records.isWhole(group)) return { sealed }
+    records.requireMember(group)
+    const secret = this.#choose(group, isQuiet)
+    const isValid = sealed?.secret === base64(secret) && sealed.version?.link === newest?.link
+    const version = newest && { number: newest.number, link: newest.link }
+    // A member may be absent because a restore of the cluster has lost the identity, and not because it was erased.
+    const absent = records.peopleOf(group).members.filter((who) => readers.of(who).isAbsent)
+    return {
+      sealed: isValid ? sealed : { ...storedKey(keyForGroup(secret)), version },
+      unreadableOn: absent.flatMap((who) => readers.of(who).able)
+    }
+  }
+
   /**
    * Returns a key that only the members' current devices have. If there is none, it creates one and sends it to each
    * member.
    * @param {string} group @param {boolean} isNote a note also reaches those whom this device is about to remove
    */
-  choose(group, isNote) {
-    const { state, sender, self, inbox, rosters, proposals, charters } = this.#parts
-    const roster = rosters.joined(group)
-    const unwanted = isNote ? [] : proposals.removals(group)
-    const members = this.#recipientsOf(roster).filter((who) => !unwanted.includes(who))
-
+  #choose(group, isNote) {
+    const { state, sender, self, inbox, records, changes } = this.#parts
+    const unwanted = isNote ? [] : changes.of(group).flatMap(([, { remove = [] }]) => remove)
+    const members = this.#recipientsOf(group).filter((who) => !unwanted.includes(who))
     const { devices, audience, announced } = this.#audienceOf(members)
-    // Only the key's `changes` tells a reader who has missed this identity's return that the post may be a member's.
-    const changesMin = roster.counts[self.permalink] > 1 ? changesOf(roster) : 0
     const fits = (/** @type {any} */ key) =>
       key.group === group &&
       key.audience === audience &&
       key.announced === announced &&
-      !(key.changes < changesMin) &&
       key.isUsed &&
       !key.superseded &&
       Math.abs(Date.now() - key.made) < lifetimeMs &&
@@ -105,10 +117,12 @@ export class GroupKeys {
     if (existing && !existing.devices) this.#adopt(existing, members, devices)
     if (existing) return unhex(existing.secret)
     const secret = random(32)
-    const fields = { group, audience, announced, changes: changesOf(roster), version: charters.versionOf(group) }
+    const fields = { group, audience, announced }
     const origin = { by: self.key, made: Date.now(), came: Date.now(), position: inbox.begun }
     this.#put({ ...fields, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
-    for (const who of members) sender.note(who, { what: 'key', ...fields }, secret, { isGroupKey: true })
+    // A recovered device cannot decrypt the key of the name that the room keeps for its identity.
+    const note = { what: 'key', ...fields, nameKey: records.find(group)?.nameKey }
+    for (const who of members) sender.note(who, note, secret, { isGroupKey: true })
     return secret
   }
 
@@ -119,11 +133,11 @@ export class GroupKeys {
    */
   #adopt(key, members, devices) {
     const { sender, readers, self } = this.#parts
-    const { group, changes, version, secret, by } = key
+    const { group, secret, by } = key
     this.#put({ ...key, devices: devices.map(fingerprintOf) })
     const others = members.filter((who) => !readers.of(who).able.includes(by))
     if (members.length > repeatsKeysMax || !others.includes(self.permalink)) return
-    const note = { what: 'key', group, changes, version, isResent: true }
+    const note = { what: 'key', group, isResent: true }
     for (const who of others) {
       const forVersions = readers.of(who).versions + readers.of(self.permalink).versions
       sender.note(who, note, unhex(secret), { isGroupKey: true, forVersions })
@@ -140,23 +154,28 @@ export class GroupKeys {
   }
 
   /** @param {any} note @param {Uint8Array} secret @param {Facts} facts */
-  take({ group, audience, announced, changes, version, isResent }, secret, { device, time }) {
-    if (secret.length !== 32 || this.find(nameOfKey(secret))) return
-    const digests = {
-      audience: isHexId(audience) ? audience : '',
-      announced: isHexId(announced) ? announced : undefined
+  async take({ group, audience, announced, isResent, nameKey }, secret, { device, time }) {
+    const { inbox, posts, records } = this.#parts
+    const record = records.find(group)
+    if (record && isHexId(nameKey) && nameKey !== record.nameKey) records.put(group, record, nameKey)
+    if (secret.length === 32 && !this.find(nameOfKey(secret))) {
+      const digests = {
+        audience: isHexId(audience) ? audience : '',
+        announced: isHexId(announced) ? announced : undefined
+      }
+      // The sender of a key that was asked for need not be its maker, so it is never used for a post.
+      const origin = isResent
+        ? { made: 0, position: 0 }
+        : { by: device, made: Math.min(time, Date.now()), position: inbox.begun }
+      this.#put({ group, secret: hex(secret), ...digests, came: Date.now(), ...origin })
     }
-    const key = {
-      group,
-      secret: hex(secret),
-      ...digests,
-      changes: Number.isSafeInteger(changes) ? changes : 0,
-      version: Number.isSafeInteger(version) ? version : 0,
-      came: Date.now()
-    }
-    // The sender of a key that was asked for need not be its maker, so it is never used for a post.
-    if (isResent) this.#put({ ...key, made: 0, position: 0 })
-    else this.#put({ ...key, by: device, made: Math.min(time, Date.now()), position: this.#parts.inbox.begun })
+    await posts.release(group)
+  }
+
+  /** A key from a removed device opens posts, but is not used for any. @param {string} name @param {any} key @param {boolean} isProven */
+  takeHanded(name, key, isProven) {
+    if (!this.find(name))
+      this.#parts.state.set({ [`groupkey/${name}`]: isProven ? key : { ...key, by: undefined, devices: [] } })
   }
 
   /**
@@ -172,9 +191,9 @@ export class GroupKeys {
    * @param {string} group @param {string} name @param {string} author of a post that needs it
    */
   ask(group, name, author) {
-    const { sender, self, messenger, charters } = this.#parts
+    const { sender, self, messenger, records } = this.#parts
     const note = { what: 'want', group, key: name }
-    for (const who of [author, charters.active(group).admins[0] ?? author, self.permalink]) {
+    for (const who of [author, records.show(group).admins[0] ?? author, self.permalink]) {
       if (this.#asked.has(name + who)) continue
       this.#asked.add(name + who)
       if (who === self.permalink) messenger.tellOwn(note)
@@ -188,18 +207,18 @@ export class GroupKeys {
    * @param {string} group @param {unknown} name @param {Facts} by
    */
   async answer(group, name, { from, device }) {
-    const { attachment, directory, readers, sender, self, rosters } = this.#parts
+    const { attachment, directory, readers, sender, self, records } = this.#parts
     const key = typeof name === 'string' && this.find(name)
-    if (key?.group !== group || device === self.key || !rosters.isMember(group, from)) return
-    const members = membersOf(rosters.get(group))
+    if (key?.group !== group || device === self.key || !records.isMember(group, from)) return
+    const { members } = records.peopleOf(group)
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
     const addressees = addresseesOf(directory.known(from), device).map(fingerprintOf)
     const isEntitled =
       from === self.permalink ||
       (key.devices?.some((/** @type {any} */ each) => addressees.includes(each)) ??
-        this.#audienceOf(this.#recipientsOf(rosters.get(group))).audience === key.audience)
+        this.#audienceOf(this.#recipientsOf(group)).audience === key.audience)
     if (!isEntitled || !directory.known(from).devices.includes(device)) return
-    sender.note(from, { what: 'key', group, changes: key.changes, isResent: true }, unhex(key.secret), {
+    sender.note(from, { what: 'key', group, isResent: true }, unhex(key.secret), {
       forDevice: device
     })
   }
@@ -210,7 +229,7 @@ export class GroupKeys {
    * @param {import('../clock.js').Times} time
    */
   forget(time) {
-    const { state, posts, rosters } = this.#parts
+    const { state, posts, records } = this.#parts
     const all = state.under('groupkey/')
     const newest = new Map()
     for (const [, key] of all)
@@ -218,7 +237,7 @@ export class GroupKeys {
     const needed = new Set(posts.neededKeys)
     for (const [name, key] of all) {
       const isReplaced = newest.has(key.group) && isNewer(newest.get(key.group), key)
-      if (needed.has(name) || (!isReplaced && rosters.isMember(key.group))) continue
+      if (needed.has(name) || (!isReplaced && records.isMember(key.group))) continue
       const superseded = earliest(key.superseded, time)
       if (hasPassed(superseded, lifetimeMs + graceMs, time)) state.shred({ [`groupkey/${name}`]: null })
       else if (!isSameJson(superseded, key.superseded)) this.#put({ ...key, superseded })

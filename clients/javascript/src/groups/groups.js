@@ -1,17 +1,32 @@
 // docs/protocol.md, sections 17.3 and 17.7.
 import { withConnection } from '../attachment.js'
+import { noteType } from '../box.js'
 import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
-import { isHexId, mayBeUnawaited, permalinkOf, unique, wrong } from '../values.js'
-import { MissedCharters, missedCharterError } from './missed-charters.js'
-import { PendingChanges } from './pending-changes.js'
-import { isGroupName, membersMax, nameBytesMax } from './roster-entries.js'
-import { isIn, membersOf, nextCount, ownerOf } from './rosters.js'
+import { directNoteIn } from '../repeatable-notes.js'
+import { attempt, isGroupId, isHexId, mayBeUnawaited, permalinkOf, readLine, textOf, unique, wrong } from '../values.js'
+import { Changes, notAuthorizedError } from './changes.js'
+import { GroupKeys } from './group-keys.js'
+import { GroupPosts } from './group-posts.js'
+import { isGroupName, nameBytesMax } from './names.js'
+import { OldGroups } from './old-groups.js'
+import { Posts } from './posts.js'
+import { RecordSync } from './record-sync.js'
+import { Records } from './records.js'
+import { RoomRequests } from './room-requests.js'
+import { Unconfirmed } from './unconfirmed.js'
+import { Upkeep } from './upkeep.js'
+import { Vouching } from './vouching.js'
 
-/** @typedef {import('./charters.js').Change} Change */
+/**
+ * @typedef {import('../message.js').Facts} Facts
+ * @typedef {'changes' | 'groupKeys' | 'groupPosts' | 'oldGroups' | 'posts' | 'recordSync' | 'records' | 'roomRequests' | 'unconfirmed' |
+ *   'upkeep' | 'vouching'} GroupPart
+ * @typedef {import('../messenger/messenger.js').UpToMessenger & Pick<Groups, GroupPart>} UpToGroups
+ */
+/** @template {readonly (keyof UpToGroups)[]} Used @typedef {Pick<UpToGroups, Used[number]>} GroupParts */
 
 const changeFields = ['add', 'remove', 'promote', 'demote', 'name']
-const forwardingMsMax = 2000
 
 /** @param {unknown} members */
 function listOf(members = []) {
@@ -24,265 +39,210 @@ function checkName(name) {
   if (!isGroupName(name)) throw wrong(`The name of a group must be a string of at most ${nameBytesMax} bytes`)
 }
 
-/** Creates, changes and leaves groups for the application. */
+/** The layer of groups: it creates their parts, takes the application's calls, and answers the hooks of the layers below. */
 export class Groups {
   static uses = /** @type {const} */ ([
     'account',
     'attachment',
-    'backlog',
-    'charters',
+    'closed',
     'create',
-    'gaps',
-    'groupPosts',
-    'groupSync',
+    'emit',
     'messenger',
-    'onTheSide',
     'options',
-    'proposals',
-    'readers',
-    'rooms',
-    'rosters',
     'self',
-    'unannounced',
-    'unsends'
+    'state'
   ])
 
   #parts
-  #pending = new PendingChanges()
-  #missedCharters
+  /** @type {Promise<void> | undefined} */
+  #checking
 
-  /** @param {import('../parts.js').MessengerParts<typeof Groups.uses>} parts */
+  /** @param {GroupParts<typeof Groups.uses>} parts */
   constructor(parts) {
     this.#parts = parts
-    this.#missedCharters = parts.create(MissedCharters)
+    this.records = parts.create(Records)
+    this.oldGroups = parts.create(OldGroups)
+    this.vouching = parts.create(Vouching)
+    this.recordSync = parts.create(RecordSync)
+    this.roomRequests = parts.create(RoomRequests)
+    this.changes = parts.create(Changes)
+    this.upkeep = parts.create(Upkeep)
+    this.groupKeys = parts.create(GroupKeys)
+    this.groupPosts = parts.create(GroupPosts)
+    this.posts = parts.create(Posts)
+    this.unconfirmed = parts.create(Unconfirmed)
+  }
+
+  /** A leave takes effect on this device when it is stored. @param {string} id */
+  #isIn(id) {
+    return this.records.isMember(id) && !this.changes.of(id).some(([, { leave }]) => leave)
+  }
+
+  get all() {
+    return this.records.ids.filter((id) => this.#isIn(id)).map((id) => this.records.show(id))
+  }
+
+  /** @param {import('./changes.js').Pending} change */
+  async #make(change) {
+    if (this.#parts.closed) throw this.#parts.closed
+    const done = this.changes.make(change)
+    this.upkeep.start(change.group)
+    await done
+    await this.#parts.account.flush()
   }
 
   /** @param {string} name @param {string[]} members */
   async create(name, members) {
-    const { options, self, attachment, rosters, unannounced, account } = this.#parts
+    const { options, self, attachment } = this.#parts
     const botName = options.rooms ?? 'room'
     checkName(name)
     const add = unique([self.permalink, ...listOf(members)])
     const { bot } = await withConnection(attachment, (connection) => connection.ask('readers', { bot: botName }))
-    const noRooms = () => new SignetError('no_rooms', `The cluster has no bot named ${botName}`)
-    if (!isHexId(bot)) throw noRooms()
-    await this.#checkNewMembers(add, 0)
-    const id = `${self.permalink}/${hex(random(16))}`
-    try {
-      await this.#apply(id, { add }, { name, bot })
-    } catch (/** @type {any} */ error) {
-      if (error.code !== 'not_for_here') throw error
-      // The name of a removed bot still resolves. Nobody has been told of the group, so it ends without members.
-      const counts = Object.fromEntries(add.map((who) => [who, 2]))
-      rosters.merge(id, { counts })
-      unannounced.confirm(id, counts)
-      throw noRooms()
-    }
-    await Promise.all([account.flush(), this.#whenForwarded(id)])
-    return rosters.show(id)
+    if (!isHexId(bot)) throw new SignetError('no_rooms', `The cluster has no bot named ${botName}`)
+    const group = `${self.permalink}/${hex(random(16))}`
+    await this.#make({ group, bot, add, name })
+    return this.records.show(group)
   }
 
-  /** @param {string} id @param {Change} asked */
-  change(id, asked) {
-    return this.#pending.run(id, (call) => this.#change(call, asked))
-  }
-
-  /** @param {import('./pending-changes.js').Call} call @param {Change} asked */
-  async #change(call, asked) {
-    const { id } = call
-    const { self, rosters, charters, proposals, account, attachment } = this.#parts
-    if (typeof id !== 'string' || !asked) throw wrong('Pass the id of a group, and the change')
+  /** @param {string} group @param {import('./plan.js').Change} asked */
+  async change(group, asked) {
+    const { self, attachment } = this.#parts
+    if (typeof group !== 'string' || !asked) throw wrong('Pass the id of a group, and the change')
     const fields = Object.keys(asked)
     if (fields.length > 0 && !fields.some((field) => changeFields.includes(field)))
       throw wrong(`A change of a group has ${changeFields.join(', ')}, not ${fields[0]}`)
-    const { name } = asked
-    if (name !== undefined) checkName(name)
-    const [named, unwanted, promote, demote] = [asked.add, asked.remove, asked.promote, asked.demote].map(listOf)
-    const isCurrent = await this.#catchUp()
-    await this.#checkAuthority(id)
-    if (unwanted.includes(self.permalink)) throw wrong('An admin cannot remove themselves, but can call leaveGroup()')
-    const members = membersOf(rosters.joined(id))
-    const remove = unwanted.filter((who) => members.includes(who) || !named.includes(who))
-    const add = named.filter((who) => !remove.includes(who))
-    // New members and admins need a lookup. The rest is stored without it, because later posts are stored too.
-    const isSplit =
-      attachment.connection?.isOver !== false &&
-      add.length + promote.length > 0 &&
-      (remove.length > 0 || name !== undefined)
-    const firstPart = isSplit && mayBeUnawaited(this.#change(call, { remove, name }))
-    const staying = members.filter((who) => !remove.includes(who))
-    await this.#checkNewMembers(
-      add.filter((who) => !members.includes(who)),
-      staying.length
-    )
-    await this.#checkNewAdmins(
-      id,
-      promote.filter((who) => !charters.isAdmin(id, who)),
-      [...staying, ...add]
-    )
-    const change = this.#pending.remainderOf(call, { add, promote, demote, ...(!isSplit && { remove, name }) })
-    const charter = charters.next(id, change) // It throws if the group would have no admin, or too many.
-    this.#pending.noteStored(call, change)
-    // Another device of this identity may be promoting somebody too, or a former admin may have signed a charter that has not arrived.
-    const mayConflict =
-      charter && ((promote.length > 0 && self.identity.devices.length > 1) || this.#parts.gaps.countFloor(id) > 0)
-    const mustQueue =
-      mayConflict || proposals.has(id) || (change.remove.length > 0 && this.#parts.unsends.hasPendingIn(id))
-    await (isCurrent && this.#isOnlyAdmin(id) && demote.length === 0 && !mustQueue
-      ? this.#apply(id, change)
-      : proposals.add(id, change))
-    await Promise.all([account.flush(), this.#whenForwarded(id), firstPart])
+    if (asked.name !== undefined) checkName(asked.name)
+    const [add, remove, promote, demote] = [asked.add, asked.remove, asked.promote, asked.demote].map(listOf)
+    const wasOffline = attachment.connection?.isOver !== false
+    const mayBeInCharge = !wasOffline || this.records.peopleOf(group).isInCharge(self.permalink, this.records.isErased)
+    if (!this.records.botOf(group) || !mayBeInCharge) throw notAuthorizedError(group)
+    if (remove.includes(self.permalink)) throw wrong('An admin cannot remove themselves, but can call leaveGroup()')
+    await this.#make({ group, add, remove, promote, demote, name: asked.name, wasOffline })
   }
 
-  /** Until the room has forwarded a change, the other members encrypt their posts for the earlier members. @param {string} id */
-  async #whenForwarded(id) {
-    const { unannounced, attachment, backlog } = this.#parts
-    const until = performance.now() + forwardingMsMax
-    while (unannounced.has(id) && attachment.connection?.isOver === false && performance.now() < until) {
-      backlog.letInboxContinue() // The caller may be a message handler.
-      await attachment.pause(10)
+  /** @param {string} group */
+  async leave(group) {
+    this.records.requireMember(group)
+    await this.#make({ group, leave: true })
+  }
+
+  /** Returns whether the message concerns only this layer. @param {Facts} facts */
+  async #take(facts) {
+    const { from, type, bytes, replyTo } = facts
+    if (facts.private && type === noteType) {
+      const { fields: note, bytes: secret } = readLine(bytes)
+      if (!isGroupId(note.group)) return false
+      if (note.what === 'key') await this.groupKeys.take(note, secret, facts)
+      if (note.what === 'want') await this.groupKeys.answer(note.group, note.key, facts)
+      return true
     }
+    const sentence = type === 'Refusal' && !facts.private && attempt(() => JSON.parse(textOf(bytes)).sentence)
+    const [, id, reason] = /^Group (\S+): (.*)/.exec(String(sentence)) ?? []
+    // Stored data: the room of 0.4.0 and earlier did not name the group.
+    const isOld = ['Join this room first.', 'That is for the owner of a closed room.'].includes(sentence)
+    const bots = [
+      ...this.records.ids.map((each) => this.records.botOf(each)),
+      ...this.changes.of().map(([, { bot }]) => bot)
+    ]
+    if (!(id || isOld) || !bots.includes(from)) return false
+    this.roomRequests.noteRefusal(replyTo, reason ?? sentence)
+    return this.unconfirmed.takeRefusal(facts, Boolean(id))
   }
 
-  /** The last admin appoints the first successor whose client supports that. @param {string} id */
-  async leave(id) {
-    const { rosters, charters, groupPosts, groupSync, proposals, self, readers, account, attachment } = this.#parts
-    // Earlier changes come first. While offline, those that need no lookup are stored within this task.
-    const earlier = this.#pending.unstored(id)
-    if (earlier.length > 0) await (attachment.connection ? Promise.all(earlier) : attachment.pause(0))
-    const members = membersOf(rosters.joined(id))
-    const isCurrent = charters.isAdmin(id) && (await this.#catchUp(id))
-    const { admins, successors } = charters.active(id)
-    const canSucceed = (/** @type {string} */ who) =>
-      who !== self.permalink && rosters.isMember(id, who) && readers.of(who).readsCharters && !charters.isErased(who)
-    const removals = proposals.removals(id)
-    const candidates = [...successors, ...members].filter((who) => !removals.includes(who))
-    const needsSuccessor = isCurrent && admins.join() === self.permalink && !proposals.hasPromotion(id)
-    const successor = needsSuccessor && candidates.find(canSucceed)
-    const handover = successor && this.#apply(id, { promote: [successor] })
-    // Whoever has missed a change of this admin would no longer believe it after reading the leave.
-    if (charters.isAdmin(id) && members.length > 1) groupSync.unawaited(groupSync.postRoster(id))
-    await Promise.all([handover, groupPosts.postLeave(id)])
-    await account.flush()
+  /** Another device knows more, or the cluster has been restored. @param {string} id @param {import('./membership.js').GroupRecord} record */
+  #mergeRecord(id, record) {
+    if (!this.records.merge(id, record)) return
+    this.recordSync.markUnread(id)
+    this.upkeep.start(id)
   }
 
-  /**
-   * Resolves with false if another device of this identity may have changed the admins without this one knowing.
-   * @param {string} [id] a group whose members' devices are needed too
-   */
-  async #catchUp(id) {
-    const { attachment, charters, groupPosts, messenger, self } = this.#parts
-    const { connection } = attachment
-    if (connection)
-      await this.#parts.onTheSide(connection, id ? groupPosts.refresh(connection, [id]) : messenger.catchUp(connection))
-    // A new device has not seen the erasure of an admin whom it has never looked up.
-    if (id && connection?.isOver === false)
-      await this.#parts.onTheSide(connection, charters.refresh(charters.remaining(id).admins))
-    return connection?.isOver === false || self.identity.devices.length === 1
-  }
-
-  /** @param {string[]} people */
-  #refresh(people) {
-    return withConnection(this.#parts.attachment, () => this.#parts.charters.refresh(people))
-  }
-
-  /** @param {string} id */
-  #isOnlyAdmin(id) {
-    const { charters, self } = this.#parts
-    return charters.remaining(id).admins.join() === self.permalink
-  }
-
-  /** @param {string} id */
-  async #checkAuthority(id) {
-    const { charters, self, rosters, attachment, rooms } = this.#parts
-    const mayHaveMissedPromotion = attachment.connection && rosters.isMember(id) && !charters.isAdmin(id)
-    if (mayHaveMissedPromotion && (await this.#missedCharters.check(id, true)) === 'refused')
-      throw missedCharterError(id)
-    const { admins, successors } = charters.current(id)
-    if (admins.includes(self.permalink) || (ownerOf(id) === self.permalink && !rosters.isMember(id)))
-      return void rosters.joined(id)
-    if (attachment.connection) await this.#refresh([...admins, ...successors])
-    if (!charters.maySucceed(id, self.permalink)) {
-      const advice = 'Ask one of its admins. If it has none, its first successor can change it.'
-      throw new SignetError('not_authorized', 'Only an admin of a group can change it', { advice })
-    }
-    await rooms.checkHasAdmins(id)
-  }
-
-  /** @param {string[]} people @param {number} others how many members stay */
-  async #checkNewMembers(people, others) {
-    const { charters, readers } = this.#parts
-    if (others + people.length > membersMax) throw wrong(`A group has at most ${membersMax} members`)
-    if (people.length > 0) await this.#refresh(people)
-    const unable = people.find((who) => !readers.of(who).readsNotes || charters.isErased(who))
-    if (!unable) return
-    const why = charters.isErased(unable) ? 'is unknown or was erased' : 'has no device that supports groups'
-    const advice = 'Check the permalink. Each member must have logged in once with the JavaScript client.'
-    throw new SignetError('not_private', `${unable} ${why}; nobody was added`, { to: unable, advice })
-  }
-
-  /** @param {string} id @param {string[]} people @param {string[]} members */
-  async #checkNewAdmins(id, people, members) {
-    const { charters, readers, rooms } = this.#parts
-    if (people.length === 0) return
-    await this.#refresh(people)
-    for (const who of people) {
-      if (!members.includes(who) || charters.isErased(who))
-        throw wrong(`${who} is not a member, and cannot be an admin`)
-      const advice = 'Ask that person to update their app and to open it once.'
-      if (!readers.of(who).readsCharters)
-        throw new SignetError(
-          'wrong_format',
-          `${who} has no device that supports admins; nobody was added or promoted`,
-          {
-            to: who,
-            advice
-          }
-        )
-    }
-    await rooms.checkHasAdmins(id)
-  }
-
-  /**
-   * Nobody can contradict the only admin, so their change takes effect at once, in one write of the store.
-   * @param {string} id @param {Change} change @param {{ name: string, bot: string }} [created]
-   */
-  #apply(id, change, created) {
-    const { rosters, self, unannounced, charters, rooms, groupSync, gaps } = this.#parts
-    const countOf = (/** @type {string} */ who) => rosters.find(id)?.counts[who] ?? 0
-    const floor = gaps.countFloor(id)
-    const remove = change.remove?.filter((who) => floor > 0 || isIn(countOf(who))) ?? []
-    const known = remove.filter((who) => countOf(who) > 0)
-    const admitted = change.add?.filter((who) => created || who !== self.permalink) ?? []
-    // A listed member may have left without the admin's knowledge, so their count must exceed that of a leave.
-    /** @type {import('./roster-entries.js').Entry[]} */
-    const changed = [...admitted, ...remove].map((who) => [who, nextCount(admitted.includes(who), countOf(who), floor)])
-    // The application may be repeating a call that has changed the roster and then failed.
-    const isRepeated = changed.every(([who, count]) => isIn(count) === isIn(countOf(who))) && unannounced.has(id)
-    const charter = charters.next(id, change)
-    const { chain } = charters.rowOf(id)
-    charters.merge(id, {
-      chain: charter && [...chain, charter],
-      ...(change.name !== undefined && charters.renaming(id, change.name))
-    })
-    rosters.apply(id, { ...created, counts: Object.fromEntries(changed) }, { isFinal: false })
-    rooms.admit(id, admitted, remove)
-    for (const who of known) groupSync.tellRoster(id, who)
-    for (const who of chain.length > 0 ? admitted : []) groupSync.tellCharters(id, who)
-    unannounced.add(id, Object.fromEntries(changed))
-    if (isRepeated) rooms.admitAll(id)
-    const isWhole = admitted.length > 0 || isRepeated || change.name !== undefined
-    return Promise.all([
-      (charter || (chain.length > 0 && admitted.length > 0)) && groupSync.postCharters(id),
-      groupSync.postRoster(id, isWhole ? undefined : changed)
-    ])
-  }
-
-  /** Another device may have added a member again before this one, without knowing that, removed them. @param {string} id */
-  repeatOverriddenRemovals(id) {
-    const { unannounced, rosters, charters, groupSync, proposals } = this.#parts
-    const remove = unannounced.takeUnsentRemovals(id).filter((who) => rosters.isMember(id, who))
-    if (remove.length > 0 && charters.isAdmin(id))
-      groupSync.unawaited(this.#isOnlyAdmin(id) ? this.#apply(id, { remove }) : proposals.add(id, { remove }))
+  /** @type {import('../hooks.js').Hooks} */
+  hooks = {
+    load: () => this.oldGroups.migrate(),
+    begin: (connection) => {
+      const { state } = this.#parts
+      if (state.get('restoredMs') !== state.get('recordsRestoredMs')) {
+        state.set({ recordsRestoredMs: state.get('restoredMs') })
+        this.recordSync.markAllUnread()
+      }
+      this.upkeep.startAll()
+      this.groupPosts.flush()
+      this.unconfirmed.checkResentPosts(connection)
+    },
+    caughtUp: (time) => {
+      this.posts.caughtUp()
+      this.unconfirmed.dropExpired()
+      this.upkeep.startAll()
+      if (time) this.groupKeys.forget(time)
+      // A successor learns in this way that the last admin was erased. A failed request is repeated on the next connection.
+      const { attachment, self } = this.#parts
+      const admins = this.all.flatMap((group) => (group.successors.includes(self.permalink) ? group.admins : []))
+      if (admins.length > 0 && attachment.connection)
+        mayBeUnawaited(this.records.refresh(attachment.connection, admins).then(() => this.#parts.emit('change')))
+    },
+    end: (error) => {
+      this.groupPosts.end(error)
+      this.changes.rejectCalls(undefined, error)
+    },
+    gone: () => {
+      // Retention deletes many messages at once, so one check follows all that the inbox holds now.
+      this.recordSync.markAllUnread()
+      this.#checking ??= mayBeUnawaited(
+        this.#parts.messenger
+          .readInbox()
+          .finally(() => (this.#checking = undefined))
+          .then(() => this.upkeep.startAll())
+      )
+    },
+    devicesChanged: () => this.upkeep.startAll(),
+    inboxIsReadAgain: (hasChanged) => {
+      this.groupKeys.retire()
+      if (!hasChanged) return
+      this.records.forgetPositions()
+      this.recordSync.markAllUnread()
+      this.posts.noteChangedInbox()
+    },
+    knownPost: (id) => this.posts.noteKnown(id),
+    takePost: (post, facts) => this.posts.take(post, facts),
+    takeMessage: (facts) => this.#take(facts),
+    roomOf: (id) => {
+      if (!this.#isIn(id)) throw new SignetError('not_a_member', `This identity is not in the group ${id}`)
+      return this.records.botOf(id)
+    },
+    isInGroup: (id) => this.records.isMember(id),
+    closeCircle: (id) => this.records.closeCircle(id),
+    post: (draft, isOfEarlierRun) => this.groupPosts.post(draft, isOfEarlierRun),
+    postNote: (id, fields) => this.groupPosts.postNote(id, fields),
+    waiting: () => this.groupPosts.waiting,
+    refreshGroups: (connection, ids) => this.groupPosts.refresh(connection, ids),
+    keyForPost: (post) => this.groupKeys.keyFor(post),
+    accepted: (message, place) => void (message.group && this.unconfirmed.add(message, place)),
+    acceptedAgain: (connection, message, place, hasMoved) =>
+      this.unconfirmed.addResent(connection, message, place, hasMoved),
+    refused: (message, error) => void (error.code === 'not_for_here' && this.unconfirmed.keepUnsend(message)),
+    erased: (link) => this.unconfirmed.dropDraft(link),
+    dropped: (message) => void (directNoteIn(message)?.what === 'key' && this.groupKeys.retire()),
+    dropEarlier: (bot) => {
+      this.changes.dropEarlier(bot)
+      return this.groupPosts.dropEarlier(bot)
+    },
+    publicLanes: () => unique(this.records.ids.flatMap((id) => this.records.botOf(id) ?? [])),
+    signedBy: (device) => this.vouching.linksSignedBy(device),
+    snapshot: () => ({ ...this.oldGroups.sections, records: this.records.rows }),
+    mergeSnapshot: ({ groups = [], charters = [], records = [] }) => {
+      for (const [id, row] of charters) this.oldGroups.mergeCharter(id, row)
+      for (const [id, roster] of groups) this.oldGroups.mergeRoster(id, roster)
+      for (const [id, record] of records) this.#mergeRecord(id, record)
+      return ['groups', 'charters', 'records']
+    },
+    handedPrefixes: () => ['charter/', 'group/', 'record/', 'groupkey/', 'post/', 'held/'],
+    takeHandedRow: (prefix, id, value, isProven) => {
+      if (prefix === 'groupkey/') this.groupKeys.takeHanded(id, value, isProven)
+      if (isProven && prefix === 'charter/') this.oldGroups.mergeCharter(id, value)
+      if (isProven && prefix === 'group/') this.oldGroups.mergeRoster(id, value)
+      if (isProven && prefix === 'record/') this.#mergeRecord(id, value)
+      return ['groupkey/', 'charter/', 'group/', 'record/'].includes(prefix)
+    },
+    handedOver: () => this.posts.release()
   }
 }

@@ -1,91 +1,108 @@
 // docs/protocol.md, section 17.3: reading what a room passes on.
 import { keyNamedIn, noteType } from '../box.js'
-import { base64, unbase64, unhex } from '../crypto.js'
+import { unbase64, unhex } from '../crypto.js'
 import { readDelivery } from '../envelope.js'
 import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
-import { attempt, fingerprintOf, isGroupId, isHexId, readLine, sortable, textOf } from '../values.js'
-import { rememberedMs } from '../messenger/history.js'
-import { changesOf } from './rosters.js'
+import { attempt, fingerprintOf, isHexId, readLine, sortable, textOf } from '../values.js'
 
 /**
- * `wasMember`: its author was in the roster when it arrived. `key`: the name of its key. `isForwarded`: it came from an admin.
- * `isAsked`: it precedes the recovery of this device, and its key has been requested. `isConfirmed`: an admin has accepted it.
- * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, wasMember?: boolean, key?: string,
- *   isForwarded?: boolean, isAsked?: boolean, isConfirmed?: boolean }} Post
+ * `at`: its position at the node. `version`: the room's newest at that time. `wasMember`: its author was a member when it arrived.
+ * `key`: the name of its key. `isAsked`: it precedes the recovery of this device, and its key has been requested.
+ * @typedef {{ id: string, signed: string, number: number, bot: string, index: number, position: number, at?: number, version?: number,
+ *   wasMember?: boolean, key?: string, isAsked?: boolean }} Post
+ * @typedef {'yes' | 'unproven' | 'no' | 'unknown'} Verdict
  * @typedef {import('../message.js').Facts} Facts
  */
 
 const heldMax = 1000
-/** How many recent post links are kept for each device, for the cutoff when its owner leaves the group. */
+/** How many recent post links are kept for each device, to recognise a replay. */
 const recentMax = 16
 
-/** Durable: `post/ID`, the number of the last post; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or roster. */
+/** Durable: `post/ID`, the number of the last post and the version at that time; `post/ID/DEVICE`, the last posts of a device; `held/…`, posts without their key or version. */
 export class Posts {
   static uses = /** @type {const} */ ([
     'attachment',
-    'charters',
-    'clock',
-    'directory',
-    'gaps',
     'groupKeys',
-    'groupNotes',
-    'groupSync',
     'heldFiles',
     'history',
-    'lateMembers',
+    'inbox',
     'messenger',
     'missing',
+    'oldGroups',
     'readers',
     'receiver',
+    'records',
+    'recordSync',
     'removals',
     'report',
-    'rosters',
     'self',
     'state',
-    'unconfirmed'
+    'unconfirmed',
+    'upkeep'
   ])
 
   #parts
   #isReleasing = false
+  /** While the inbox is read again: the groups of which it has not shown an earlier post yet. @type {Set<string>} */
+  #unseen = new Set()
 
-  /** @param {import('../parts.js').MessengerParts<typeof Posts.uses>} parts */
+  /** @param {import('./groups.js').GroupParts<typeof Posts.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
 
-  /** @param {any} forwarded @param {Facts} facts of the room's message */
-  async take({ room: id, signed, number, author, file }, { from: bot, index, position }) {
-    const { state, self, rosters, lateMembers, charters, groupSync, gaps } = this.#parts
-    /** @type {Post} */
-    const post = { id, signed, number: attempt(() => Number(number)) ?? NaN, bot, index, position }
-    const roster = rosters.find(id)
-    if (roster && roster.bot !== bot) return
-    const isMember = rosters.isMember(id) && !(position <= self.stored.joined?.old)
-    const last = state.get(`post/${id}`)
-    const hasGap = post.number > last + 1
-    const hasLeftLate = hasGap && lateMembers.explainsGap(id)
-    const mayRejoin = charters.mayAnnounce(id, author) && (roster?.counts[self.permalink] ?? 0) > 1 && !hasLeftLate
-    if (isMember && !mayRejoin && hasGap) {
-      const what = `Post ${post.number} of a group follows post ${last}, so those in between are missing`
+  /** Takes a post, or the room's notice of a new version. @param {any} said @param {Facts} facts of the room's message */
+  async take({ room: id, signed, number: text, version = 0 }, { from: bot, index, position }) {
+    const { state, self, records, inbox } = this.#parts
+    if ((records.botOf(id) ?? bot) !== bot) return
+    if (!signed || version > (records.find(id)?.versions.length ?? 0)) await this.#readRecord(id, bot)
+    const number = attempt(() => Number(text)) ?? NaN
+    const stored = state.get(`post/${id}`)
+    const last = stored?.number ?? stored // Stored data: 0.4.0 has the number alone.
+    const joined = records.peopleOf(id).added.get(self.permalink) ?? Infinity
+    // The room sends nothing to a former member, so numbers are missing before a return.
+    const expectsAll = joined <= (stored?.version ?? 0) && !(position <= self.stored.joined?.old)
+    if (expectsAll && number > last + (signed ? 1 : 0)) {
+      const what = `The room of a group has reached post ${number}, and some posts after ${last} are missing`
       this.#parts.report(new SignetError('withheld', what, { group: id }))
-      groupSync.askForMissedChange(id)
     }
-    const beginsLate = last === undefined && post.number > 1
-    if (roster && (hasGap || (beginsLate && !rosters.isMember(id)))) gaps.noteMissingPosts(id)
-    else if (roster && beginsLate) gaps.noteUncertainRoster(id)
-    state.set({ [`post/${id}`]: post.number })
-    lateMembers.forward(post, file)
-    await this.#openOrHold(post)
+    state.set({ [`post/${id}`]: { number, version } })
+    if (signed) await this.#openOrHold({ id, signed, number, bot, index, position, at: inbox.begun, version })
   }
 
-  /** A post that the room has not sent to this identity (late-members.js). @param {any} note @param {Uint8Array} signed @param {Facts} facts */
-  async takeForwarded({ group: id, number, index }, signed, facts) {
-    const roster = isGroupId(id) && this.#parts.charters.mayAnnounce(id, facts.from) && this.#parts.rosters.find(id)
-    if (!roster || ![number, index].every(Number.isSafeInteger) || !(index > 0 && index < facts.index)) return
-    const { position } = facts
-    await this.#openOrHold({ id, signed: base64(signed), number, bot: roster.bot, index, position, isForwarded: true })
+  /** If the room does not answer, the inbox continues, and the posts that need the record wait. @param {string} id @param {string} bot */
+  async #readRecord(id, bot) {
+    const { recordSync, upkeep } = this.#parts
+    recordSync.markUnread(id, bot)
+    await recordSync.read(id, bot).catch(() => {}) // The upkeep repeats it, and reports the error.
+    await this.release(id)
+    upkeep.start(id)
+  }
+
+  /**
+   * A restored room forwards nothing to a member whom it does not list, and uses its numbers again. The only evidence is that the
+   * inbox has lost every earlier post.
+   */
+  noteChangedInbox() {
+    const { records, state, self } = this.#parts
+    const isJoined = (/** @type {string} */ id) => records.isMember(id) && !id.startsWith(self.permalink)
+    this.#unseen = new Set(records.ids.filter((id) => isJoined(id) && state.keysUnder(`post/${id}/`).length > 0))
+  }
+
+  /** @param {string} id of a group from which the inbox still has a message that was handled before */
+  noteKnown(id) {
+    this.#unseen.delete(id)
+  }
+
+  /** The inbox has been read to its end. */
+  caughtUp() {
+    const what =
+      'The inbox has lost all earlier posts of a group, so posts around a restore of the cluster may be missing'
+    for (const group of this.#unseen) this.#parts.report(new SignetError('withheld', what, { group }))
+    this.#unseen.clear()
+    this.#askForEarlierKeys()
   }
 
   /** @param {Post} post */
@@ -99,14 +116,14 @@ export class Posts {
     })
   }
 
-  /** Retries the posts that arrived before their key or their roster. @param {string} [id] */
+  /** Retries the posts that arrived before their key or their version. @param {string} [id] */
   async release(id) {
     if (this.#isReleasing) return
     const { state, groupKeys } = this.#parts
     const mayOpen = (/** @type {Post} */ post) => (id ?? post.id) === post.id && (!post.key || groupKeys.find(post.key))
     this.#isReleasing = true
     try {
-      // A roster among them can release the posts before it.
+      // Stored data: a change of the earlier protocol among them can release the posts before it.
       for (let isAgain = true; isAgain;) {
         isAgain = false
         for (const [name, post] of state.under('held/')) {
@@ -127,10 +144,10 @@ export class Posts {
   }
 
   /**
-   * The inbox has been read to its end. The note with a group key precedes the posts that use it, so `--read` or `emptyInbox()` can have
+   * The note with a group key precedes the posts that use it, so `--read` or `emptyInbox()` can have
    * deleted it while the nodes still hold a post.
    */
-  askForEarlierKeys() {
+  #askForEarlierKeys() {
     const { state, missing, groupKeys } = this.#parts
     const unasked = state.under('held/').filter(([, { key, isAsked }]) => !isAsked && !groupKeys.find(key))
     if (unasked.length === 0 || !this.#isRecoveredWithHistory) return
@@ -147,7 +164,7 @@ export class Posts {
     }
   }
 
-  /** The rule for read messages must not delete a file while its post waits for its key or its roster. @param {Facts} post */
+  /** The rule for read messages must not delete a file while its post waits for its key or its version. @param {Facts} post */
   async #holdFile(post) {
     const { self, heldFiles } = this.#parts
     const isUnreadable = post.position <= self.stored.joined?.old && !this.#isRecoveredWithHistory
@@ -159,14 +176,6 @@ export class Posts {
   /** The names of the keys that held posts need. @returns {string[]} */
   get neededKeys() {
     return this.#parts.state.under('held/').map(([, { key }]) => key)
-  }
-
-  /** The last posts that have arrived from each device of this person. @param {string} id @param {string} who */
-  lastOf(id, who) {
-    const { state, directory } = this.#parts
-    const { devices } = directory.known(who)
-    const rows = state.under(`post/${id}/`).filter(([device, { from }]) => from === who || devices.includes(device))
-    return Object.fromEntries(rows.map(([device, { n, recent }]) => [device, { n, recent }]))
   }
 
   /** Whether this post of this device has come back. @param {string} id @param {string} link */
@@ -192,7 +201,7 @@ export class Posts {
    * @param {Facts} facts
    */
   #noteArrival(facts) {
-    const { group, device, from, n, link, position, time } = facts
+    const { group, device, n, link, position, time } = facts
     const { state, self, unconfirmed } = this.#parts
     const lane = `post/${group}/${device}`
     const last = state.get(lane)
@@ -202,47 +211,11 @@ export class Posts {
     if (isKnown || (n <= last?.n && !(time > last.time)))
       throw new SignetError('replayed', 'The post was already delivered')
     const recent = [...(last?.recent ?? []), [n, fingerprintOf(link)]].slice(-recentMax)
-    state.set({ [lane]: { n, position, from, recent, time: Math.max(time, last?.time ?? 0) } })
-  }
-
-  /** Returns whether a forwarded post is to be opened. It may arrive after later posts of its device. @param {Facts} facts */
-  async #admitForwarded(facts) {
-    const { group, device, n, link, position, time } = facts
-    const { state, receiver, clock, history } = this.#parts
-    const known = await history.find(link)
-    if (known) return known.position === position // After a crash, the last message is delivered again.
-    const lane = `post/${group}/${device}`
-    const last = state.get(lane)
-    // A crash can also come after the arrival is stored, and before the post is.
-    if (last?.recent?.some((/** @type {[number, string]} */ [, each]) => each === fingerprintOf(link)))
-      return [last.position, last.forwardedAt].includes(position)
-    if (!(n <= last?.n) || time > last.time) this.#noteArrival(facts)
-    else if (time > clock.reached - rememberedMs) {
-      const recent = [...(last.recent ?? []), [n, fingerprintOf(link)]].sort(([a], [b]) => a - b).slice(-recentMax)
-      state.set({ [lane]: { ...last, recent, forwardedAt: position } })
-    } else {
-      receiver.refuse(facts, 'too_old', 'A forwarded post is so old that it may have been unsent')
-      return false
-    }
-    return true
-  }
-
-  /** A post that was renumbered after a restore has a new link, so `#admitForwarded` does not recognise it. @param {Facts} facts */
-  async #isRenumbered(facts) {
-    const { state, history } = this.#parts
-    const last = state.get(`post/${facts.group}/${facts.device}`)
-    return facts.n < last?.n && (await history.hasRolledBackCopy(facts))
-  }
-
-  /** The erasure of a person does not reach an admin's copy of a post. @param {string} author */
-  async #isErased(author) {
-    const { readers, attachment } = this.#parts
-    await readers.refresh(await attachment.attached(), [author])
-    return readers.of(author).isAbsent
+    state.set({ [lane]: { n, position, recent, time: Math.max(time, last?.time ?? 0) } })
   }
 
   /** The checked message inside, or undefined if it is invalid. @param {Post} post @param {boolean} wasHeld */
-  async #check({ id, signed, number, bot, index, position, isForwarded }, wasHeld) {
+  async #check({ id, signed, number, bot, index, position }, wasHeld) {
     const { receiver, attachment, unconfirmed } = this.#parts
     const { connection } = attachment
     try {
@@ -252,21 +225,11 @@ export class Posts {
       const outside = { ...factsOf(entry), group: id, number, index, position }
       if (entry.object.type !== 'Say' || say.room !== id || outside.to !== bot)
         throw new SignetError('moved', 'The post was sent to another group')
-      if (!wasHeld && !isForwarded) {
+      if (!wasHeld) {
         this.#noteArrival(outside)
         unconfirmed.repeatDeletedUnsends(id, entry.index)
       }
-      if (isForwarded && (await this.#isErased(outside.from))) return undefined
-      if (!wasHeld && isForwarded && !(await this.#admitForwarded(outside))) return undefined
-      return {
-        entry,
-        outside,
-        box: unbase64(say.text),
-        membership: typeof say.membership === 'string' ? say.membership : '',
-        under: Number.isSafeInteger(say.under) ? say.under : undefined,
-        charterNote: say.charters && { what: 'charter', charters: say.charters, proposal: Boolean(say.admit) },
-        repeats: Array.isArray(say.repeats) ? say.repeats.filter(isHexId) : []
-      }
+      return { entry, outside, say, box: unbase64(say.text) }
     } catch (/** @type {any} */ cause) {
       if (!connection || connection.isOver || temporary.includes(cause.code)) throw cause
       const reason = cause.reason ?? cause.code ?? 'malformed'
@@ -277,91 +240,80 @@ export class Posts {
     }
   }
 
-  /** Returns false if the post has to wait for its key or its roster. @param {Post} post @param {boolean} wasHeld */
+  /**
+   * Whether the author was a member. A former member's post must precede the end that the inbox had when this identity learned of the removal.
+   * @param {Post} post @param {Facts} outside @param {any} say @returns {Verdict}
+   */
+  #verdictOn({ id, position, at = position, version = 0, wasMember }, outside, say) {
+    const { records, oldGroups, self } = this.#parts
+    if (wasMember || outside.from === self.permalink || records.isMember(id, outside.from)) return 'yes'
+    const { versions = [], revoked = [] } = records.find(id) ?? {}
+    const removal = versions[(records.peopleOf(id).removed.get(outside.from) ?? 0) - 1]
+    if (removal && at <= removal.seen && !(say.version?.number >= removal.number)) return 'yes'
+    if (!say.version && at <= (versions[0]?.seen ?? Infinity)) return oldGroups.wasMember(outside)
+    const isRemoved = removal || revoked.some(({ who }) => who === outside.from)
+    return isRemoved && version <= versions.length ? 'no' : 'unknown'
+  }
+
+  /** Returns false if the post has to wait for its key or its version. @param {Post} post @param {boolean} wasHeld */
   async #open(post, wasHeld) {
-    const {
-      receiver,
-      removals,
-      messenger,
-      missing,
-      self,
-      heldFiles,
-      history,
-      rosters,
-      groupKeys,
-      groupNotes,
-      groupSync,
-      charters,
-      gaps
-    } = this.#parts
-    const { id, number, index, position } = post
-    const isAfterJoining = !(position <= self.stored.joined?.old)
+    const { receiver, removals, messenger, missing, self, heldFiles, history, records, groupKeys, oldGroups } =
+      this.#parts
+    const { id, number, index, position, bot } = post
     const checked = await this.#check(post, wasHeld)
     if (!checked) return true
-    const { entry, outside, box, membership, under, repeats, charterNote } = checked
+    const { entry, outside, say, box } = checked
     const refuse = (/** @type {string} */ reason, /** @type {string} */ what) =>
       void receiver.refuse(outside, reason, what)
     const isKept = wasHeld && (await history.find(outside.link))
     if (isKept) missing.remove(outside)
     if (isKept) return true
-
     const standing = removals.standingOf(outside)
     if (standing === 'after') return !refuse('sent_after_removal', 'A post was signed by a device after its removal')
-    if (charterNote) await groupNotes.takeNote(charterNote, new Uint8Array(0), outside, standing)
-    // Its box only tells its author which proposal has come back.
-    if (charterNote && outside.device !== self.key) return true
-    // The room forwards posts only to members, so the missing posts may have added this identity again.
-    if (!membership && rosters.find(id) && gaps.mayHideReturn(id, self.permalink)) groupSync.ask(id, outside.from)
     post.key = keyNamedIn(box)
     const key = groupKeys.find(post.key)
-    let wasMember = post.wasMember ? 'yes' : rosters.wasMember(id, outside)
-    // Retention may have deleted the change that has added the author again. The post then waits for the roster.
-    if (wasMember === 'no' && (key?.changes > changesOf(rosters.get(id)) || gaps.mayHideReturn(id, outside.from)))
-      wasMember = 'unknown'
-    if (wasMember === 'unknown' && post.isConfirmed) wasMember = 'unproven'
-    if (wasMember === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
-    post.wasMember = wasMember === 'yes'
-    if (key?.group !== id) {
+    /** @type {() => Facts} */
+    const open = () => ({ ...receiver.open(entry, box, unhex(key.secret)), group: id, number, index, position })
+    if (say.membership) {
+      oldGroups.take(
+        say,
+        outside,
+        ['current', 'proven'].includes(standing),
+        attempt(() => readLine(open().bytes).fields) ?? {}
+      )
+      await this.release(id)
+      return true
+    }
+    // Another chain of the same length has no higher number to show for it.
+    const named = records.find(id)?.versions[say.version?.number - 1]
+    if (!wasHeld && named && named.link !== say.version.link) await this.#readRecord(id, bot)
+    const verdict = this.#verdictOn(post, outside, say)
+    if (verdict === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
+    post.wasMember = verdict === 'yes'
+    const hasKey = key?.group === id
+    if (!hasKey && say.version?.number < (records.peopleOf(id).added.get(self.permalink) ?? 0)) return true // It precedes this member.
+    if (!hasKey || verdict === 'unknown') {
       if (wasHeld) return false
-      if (membership && (await groupNotes.takeMembership(membership, outside, standing, under))) return true
-
-      if (isAfterJoining) groupKeys.ask(id, post.key, outside.from)
+      const isAfterJoining = !(position <= self.stored.joined?.old)
+      if (!hasKey && isAfterJoining) groupKeys.ask(id, post.key, outside.from)
       if (entry.object.file.length > 0) await this.#holdFile(outside)
-      if (rosters.find(id)) refuse('not_for_this_device', 'A post is waiting for its key')
-      else if (isAfterJoining) missing.add(outside, 'not_for_this_device')
+      if (!hasKey) refuse('not_for_this_device', 'A post is waiting for its key')
+      else if (attempt(open)?.type !== noteType) missing.add(outside, 'not_a_member')
       return false
     }
     /** @type {Facts} */
     let facts
     try {
-      facts = { ...receiver.open(entry, box, unhex(key.secret)), group: id, number, index, position }
+      facts = open()
     } catch (/** @type {any} */ error) {
       return !refuse(error.reason ?? 'damaged', 'A post cannot be decrypted')
     }
     if (facts.from === self.permalink) facts.originalIndex = entry.index
-    const isNote = facts.type === noteType
-    const isRoster = isNote && readLine(facts.bytes).fields.what === 'roster'
-    if (wasMember === 'unknown' && !isRoster) {
-      groupSync.ask(id, facts.from)
-      if (!wasHeld && entry.object.file.length > 0) await this.#holdFile(outside)
-      if (!isNote) missing.add(outside, 'not_a_member')
-      return false
-    }
-    if (!isNote && key.changes > changesOf(rosters.get(id)) && groupSync.askForMissedChange(id, facts.from)) {
-      const next = charters.isAdmin(id) ? 'its members are asked' : 'its admins are asked'
-      const what = `A member knows of a change of the group that has not arrived here; ${next}`
-      this.#parts.report(new SignetError('withheld', what, { group: id }))
-    }
-    if (!isNote && key.version > charters.versionOf(id)) groupSync.ask(id, facts.from)
     missing.remove(outside)
     groupKeys.noteUse(key, facts.device)
-    if (post.isForwarded && (await this.#isRenumbered(facts))) return true
-    if (await history.noteRepeat(facts, repeats)) return true
-    const isUnproven = wasMember === 'unproven'
-    await messenger.take(
-      { ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven },
-      isUnproven && ['current', 'proven'].includes(standing) ? 'before' : standing
-    )
+    if (await history.noteRepeat(facts, Array.isArray(say.repeats) ? say.repeats.filter(isHexId) : [])) return true
+    const isUnproven = verdict === 'unproven'
+    await messenger.take({ ...facts, fromRemovedDevice: facts.fromRemovedDevice || isUnproven }, standing)
     if (wasHeld && !(await history.find(facts.link))) heldFiles.release(facts.link)
     return true
   }

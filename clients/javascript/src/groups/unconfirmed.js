@@ -1,13 +1,10 @@
 import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { readLine, sortable } from '../values.js'
-import { refusalIn } from './rooms.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
 const receiptMsMax = 5000
-const repairRetryMsMin = 2000
-const repairRetryMsMax = 600000
 const repeatsMax = 8
 
 /** @typedef {{ link: string, index: number, n: number }} Place */
@@ -30,33 +27,31 @@ const repeating = (draft, link) =>
   draft.isQuiet ? draft : { ...draft, repeats: [...new Set([...(draft.repeats ?? []), link])].slice(-repeatsMax) }
 
 /**
- * The cluster accepts a post before the room has seen it. A room refuses it if it has lost the member, as after a restore of the cluster
- * or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, hadArrived}.
+ * The cluster accepts a post before the room has seen it. A room refuses it if it lacks the post's version, as after a restore of the
+ * cluster or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, hadArrived}.
  *
- * A refused post is sent again if it is still unconfirmed when an admin has repaired the room.
+ * A refused post is sent again once the room has the record. `resentPost/LINK` has a post that was resent after a restore, until the
+ * cluster has said which members it knows.
  */
 export class Unconfirmed {
   static uses = /** @type {const} */ ([
-    'attachment',
     'clock',
-    'closed',
     'groupPosts',
-    'groupSync',
     'history',
+    'onTheSide',
     'posts',
-    'proposals',
+    'readers',
+    'records',
     'report',
     'resends',
-    'rosters',
     'sender',
-    'state'
+    'state',
+    'upkeep'
   ])
 
   #parts
-  /** The groups whose repair is under way. @type {Map<string, { retryMs: number, isScheduled?: boolean }>} */
-  #repairing = new Map()
 
-  /** @param {import('../parts.js').MessengerParts<typeof Unconfirmed.uses>} parts */
+  /** @param {import('./groups.js').GroupParts<typeof Unconfirmed.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
@@ -67,19 +62,22 @@ export class Unconfirmed {
     const { time, expires, group, membership } = message
     // After a crash, a whole batch can come back before its receipt.
     if (posts.hasArrived(group, place.link) || posts.isOvertaken(group, { n: place.n, time })) return
-    // A roster is not sent again, because the repair posts the present one. A refused leave goes to an admin instead.
-    const draft = membership ? undefined : draftFrom(message)
-    state.set({ [keyOf(group, place)]: { draft, expires } })
+    // Stored data: a change of the earlier protocol is not sent again.
+    if (!membership) state.set({ [keyOf(group, place)]: { draft: draftFrom(message), expires } })
   }
 
   /**
    * For a post that the outbox has sent again after a restore. If it has not come back, its row moves to the new place. If it has, it needs
    * a row again, because some members may not have read it before the restore.
-   * @param {any} message of the outbox, with its earlier link @param {Place} place
+   * @param {import('../connection.js').Connection} connection @param {any} message of the outbox, with its earlier link
+   * @param {Place} place @param {boolean} hasMoved
    */
-  addResent(message, place) {
+  addResent(connection, message, place, hasMoved) {
     const { state, resends, posts } = this.#parts
-    const { group, expires, isQuiet, isErased } = message
+    const { group, expires, isQuiet, isErased, tag, unreadableOn = [] } = message
+    if (!isQuiet && !isErased) state.set({ [`resentPost/${message.link}`]: { group, tag, unreadableOn } })
+    this.checkResentPosts(connection)
+    if (!hasMoved) return
     const { link } = place
     const key = keyOf(group, place)
     const earlier = state.keysUnder(`unconfirmed/${group}/`).find((each) => each.endsWith(message.link)) ?? key
@@ -90,9 +88,28 @@ export class Unconfirmed {
     state.set({ [key]: { draft: draft ? repeating(draft, message.link) : undefined, expires, hadArrived } })
   }
 
+  /** A resent post has no second outcome, and cannot reach a member whose identity the restore has lost. @param {import('../connection.js').Connection} connection */
+  checkResentPosts(connection) {
+    const { state, readers, records } = this.#parts
+    const check = async (/** @type {[string, any]} */ [link, { group, tag, unreadableOn }]) => {
+      const { members } = records.peopleOf(group)
+      await readers.refresh(connection, members)
+      if (!state.get(`resentPost/${link}`)) return
+      state.set({ [`resentPost/${link}`]: null })
+      for (const to of members) {
+        const { isAbsent, able } = readers.of(to)
+        if (!isAbsent || able.every((device) => unreadableOn.includes(device))) continue
+        const what = `A post that was sent again after a restore cannot reach ${to}, whom the cluster does not know`
+        const advice = 'Unless that member has read it or was erased, send it again once they have connected.'
+        this.#parts.report(new SignetError('gap', what, { group, to, tag, link, advice }))
+      }
+    }
+    for (const row of state.under('resentPost/')) this.#parts.onTheSide(connection, check(row))
+  }
+
   /**
    * The cluster has refused a message for an unknown recipient. If it is the unsend of a post, the room bot has been removed. The author's
-   * copy is deleted by now, so the application cannot repeat the unsend, and it waits for the repair like a post that the room has refused.
+   * copy is deleted by now, so the application cannot repeat the unsend, and it waits like a post that the room has refused.
    * @param {any} message of the outbox
    */
   keepUnsend(message) {
@@ -100,9 +117,7 @@ export class Unconfirmed {
     if (!group || !isUnsend(message)) return
     const draft = draftFrom(message)
     this.#parts.state.set({ [keyOf(group, { link: id, index: 0, n: 0 })]: { draft, isRefused: true } })
-    const what = 'The room bot has been removed, so the members still have a post that was unsent'
-    const advice = 'Ask the operator to deploy the bot again. The unsend is repeated when the group works again.'
-    this.#parts.report(new SignetError('delayed', what, { group, advice }))
+    this.#parts.upkeep.start(group)
   }
 
   /**
@@ -111,14 +126,14 @@ export class Unconfirmed {
    * @param {Facts} post
    */
   confirm({ group, link }) {
-    const { state, clock, rosters, groupPosts } = this.#parts
+    const { state, clock, records, groupPosts } = this.#parts
     const rows = state.under(`unconfirmed/${group}/`)
     const at = rows.findIndex(([name]) => name.endsWith(link))
     const done = rows.filter(([, { isRefused }], i) => i === at || (i < at && !isRefused))
     if (done.length > 0) state.set(Object.fromEntries(done.map(([name]) => [`unconfirmed/${group}/${name}`, null])))
     for (const [name, { draft, hadArrived }] of done) {
       if (name.endsWith(link) || !draft) continue
-      if (isUnsend(draft) && rosters.isMember(group)) groupPosts.postAgain(draft)
+      if (isUnsend(draft) && records.isMember(group)) groupPosts.postAgain(draft)
       if (draft.isQuiet || hadArrived || draft.expires <= clock.reached) continue
       const what = 'A post has not come back from its room, so the members may not have it'
       const advice = 'The room bot may have been removed. Ask a member, and send the post again if it is missing.'
@@ -132,51 +147,39 @@ export class Unconfirmed {
    * @param {string} group @param {number} postIndex The log index of the post, not that of the room's message.
    */
   repeatDeletedUnsends(group, postIndex) {
-    const { state, rosters, groupPosts } = this.#parts
+    const { state, records, groupPosts } = this.#parts
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${group}/`)) {
       if (!(parseInt(name, 10) < postIndex)) return
-      if (isRefused || !draft || !isUnsend(draft) || !rosters.isMember(group)) continue
+      if (isRefused || !draft || !isUnsend(draft) || !records.isMember(group)) continue
       state.set({ [`unconfirmed/${group}/${name}`]: null })
       groupPosts.postAgain(draft)
     }
   }
 
-  /** Returns whether the message was a room's refusal of a post of this person. @param {Facts} facts */
-  async takeRefusal(facts) {
-    const { state, sender, rosters, history, groupSync } = this.#parts
-    const { from, replyTo } = facts
-    if (refusalIn(facts) !== 'Join this room first.' || !replyTo || !rosters.bots.includes(from)) return false
+  /** Returns whether the refusal concerns only the client. @param {Facts} facts of a refusal by a room bot @param {boolean} namesGroup */
+  async takeRefusal({ from, replyTo }, namesGroup) {
+    const { state, sender, history, upkeep } = this.#parts
     // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
     if (!state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo))) await sender.whenIdle(receiptMsMax)
-    const rows = this.#markRefused(from, replyTo)
-    for (const id of new Set(rows.map(([name]) => groupOf(name)))) {
-      if (!rosters.isMember(id)) {
-        groupSync.repeatLeave(id)
-        this.settle(id)
-        continue
-      }
-      if (this.#repairing.has(id)) {
-        this.#retryRepair(id)
-        continue
-      }
-      this.#repairing.set(id, { retryMs: repairRetryMsMin })
-      groupSync.requestRepair(id)
-      const what =
-        'The room has refused a post or an unsend, which is sent again when an admin of the group has been online'
-      this.#parts.report(new SignetError('delayed', what, { group: id }))
-    }
+    const rows = replyTo ? this.#markRefused(from, replyTo) : []
+    for (const id of new Set(rows.map(([name]) => groupOf(name)))) upkeep.start(id)
     // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
-    return rows.length > 0 || !(await history.chats()).some(({ chat }) => chat === from)
+    return namesGroup || rows.length > 0 || !(await history.chats()).some(({ chat }) => chat === from)
+  }
+
+  /** @param {string} id */
+  hasRefused(id) {
+    return this.#parts.state.under(`unconfirmed/${id}/`).some(([, { isRefused }]) => isRefused)
   }
 
   /**
    * The room handles the posts of a device in order. Those before a refused one were refused too, or deleted with the bot, but later ones
-   * may follow the repair and must not be repeated. Returns all refused rows of the bot.
+   * may follow the record's return and must not be repeated. Returns all refused rows of the bot.
    * @param {string} bot @param {string} link of the refused post
    */
   #markRefused(bot, link) {
-    const { state, rosters } = this.#parts
-    const rows = state.under('unconfirmed/').filter(([name]) => rosters.find(groupOf(name))?.bot === bot)
+    const { state, records } = this.#parts
+    const rows = state.under('unconfirmed/').filter(([name]) => records.botOf(groupOf(name)) === bot)
     const [named] = rows.find(([name]) => name.endsWith(link)) ?? []
     const isCovered = (/** @type {string} */ name) => named && name <= named && groupOf(name) === groupOf(named)
     for (const [name, row] of rows)
@@ -184,22 +187,9 @@ export class Unconfirmed {
     return rows.filter(([name, { isRefused }]) => isRefused || isCovered(name))
   }
 
-  /** The room still refuses posts. Another removal of the bot, or a restore, may have lost the repair. @param {string} id */
-  async #retryRepair(id) {
-    const { attachment, groupSync } = this.#parts
-    const repair = this.#repairing.get(id)
-    if (!repair || repair.isScheduled) return
-    repair.isScheduled = true
-    await attachment.pause(repair.retryMs)
-    if (this.#parts.closed || this.#repairing.get(id) !== repair) return
-    this.#repairing.set(id, { retryMs: Math.min(2 * repair.retryMs, repairRetryMsMax) })
-    groupSync.requestRepair(id)
-  }
-
-  /** An admin has said who is a member. @param {string} id */
+  /** The room has the record that this device has. @param {string} id */
   settle(id) {
-    const { state, clock, resends, proposals, groupPosts } = this.#parts
-    if (this.#repairing.delete(id)) proposals.advance(id)
+    const { state, clock, resends, groupPosts } = this.#parts
     for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${id}/`)) {
       if (!isRefused) continue
       state.set({ [`unconfirmed/${id}/${name}`]: null })

@@ -17,16 +17,7 @@ const continueMs = 50
  * `backlog/POSITION`.
  */
 export class Backlog {
-  static uses = /** @type {const} */ ([
-    'events',
-    'history',
-    'inbox',
-    'isClosing',
-    'proposals',
-    'receiver',
-    'report',
-    'state'
-  ])
+  static uses = /** @type {const} */ (['events', 'history', 'inbox', 'isClosing', 'receiver', 'report', 'state'])
 
   #parts
   /** Oldest first. @type {Waiting[]} */
@@ -36,7 +27,7 @@ export class Backlog {
   #continuesUntil = 0
   #releaseInbox = () => {}
 
-  /** @param {import('../parts.js').MessengerParts<typeof Backlog.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof Backlog.uses>} parts */
   constructor(parts) {
     this.#parts = parts
     this.#waiting = parts.state.under('backlog/').map(([position]) => ({ key: `backlog/${position}` }))
@@ -49,14 +40,14 @@ export class Backlog {
 
   /** @param {import('../message.js').Facts} message */
   async hand(message) {
-    const { state, events, inbox, proposals } = this.#parts
+    const { state, events, inbox } = this.#parts
     const key = `backlog/${sortable(message.position)}`
     if (state.get(key)) return
     /** @type {Waiting} */
     const waiting = { key, message, inboxPosition: events.has('message') ? inbox.begun : undefined }
     this.#waiting.push(waiting)
     this.resume()
-    if (this.#draining && events.has('message') && performance.now() > this.#continuesUntil && !proposals.isAwaited) {
+    if (this.#draining && events.has('message') && performance.now() > this.#continuesUntil) {
       await new Promise((resolve, reject) => {
         this.#releaseInbox = () => resolve(null)
         this.#draining?.then(resolve, reject)

@@ -25,7 +25,7 @@ export class Contacts {
   #timer
   #lastSeen = new Map() // device → {who, at}
 
-  /** @param {import('../parts.js').MessengerParts<typeof Contacts.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof Contacts.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }

@@ -9,22 +9,20 @@ import { mayBeUnawaited } from '../values.js'
  * Durable: `droppedCopy/LINK` for each message whose `sent` or `uncopied` note was dropped.
  */
 export class DroppedNotes {
-  static uses = /** @type {const} */ (['closed', 'groupKeys', 'history', 'messenger', 'ownCopies', 'rooms', 'state'])
+  static uses = /** @type {const} */ (['closed', 'history', 'messenger', 'ownCopies', 'state'])
 
   #parts
 
-  /** @param {import('../parts.js').MessengerParts<typeof DroppedNotes.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof DroppedNotes.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
 
   /** Call it in the write that drops the message. @param {import('../message.js').Draft} message */
   replace(message) {
-    const { groupKeys, messenger, rooms, state } = this.#parts
-    rooms.noteDropped(message)
+    const { messenger, state } = this.#parts
     const note = directNoteIn(message)
-    if (note?.what === 'key') groupKeys.retire()
-    if (!['sent', 'uncopied'].includes(note?.what)) return
+    if (!['sent', 'uncopied'].includes(note?.what) || !note.message.link) return
     state.set({ [`droppedCopy/${note.message.link}`]: true })
     mayBeUnawaited(messenger.readInbox().then(() => this.sendCopies()))
   }

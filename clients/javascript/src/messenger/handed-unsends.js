@@ -13,7 +13,7 @@ export class HandedUnsends {
 
   #parts
 
-  /** @param {import('../parts.js').MessengerParts<typeof HandedUnsends.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof HandedUnsends.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }

@@ -1,16 +1,14 @@
 // docs/protocol.md, section 17.4.
-import { base64, hash, hex, join, unbase64 } from '../crypto.js'
+import { base64, concatenate, hash, hex, join, unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { restrictedType } from '../lineage.js'
 import { fromStored } from '../message.js'
-import { attempt, dayMs, fingerprintOf, sortable, textOf, unique } from '../values.js'
+import { attempt, fingerprintOf, sortable, textOf, unique } from '../values.js'
 import { isExpired } from './history-order.js'
 
 /** @typedef {[prefix: string, key: string, value: any]} Row */
 
-const prefixes = ['chain/', 'readers/', 'contact/', 'charter/', 'group/', 'groupkey/', 'post/', 'held/', 'missing/']
 const partBytes = 160000
-const lifetimeMs = 30 * dayMs
 const lineFeed = 10
 const linksMax = 1000
 
@@ -20,27 +18,25 @@ const digestOf = (/** @type {Uint8Array} */ part) => fingerprintOf(hex(hash('han
  * Transfers history and state to a new device, as private notes through their inbox. The parts form one JSON array with a row on each line,
  * so neither side holds more than a part in memory.
  *
- * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `post/skipped`; `handoverLinks`;
- * `repeatHandover`, the
- * recovery key whose handover was lost in a restore; and `recoveryParts`, the digests of the parts for the recovery key, which the account
+ * Durable: `handover/PART`, the beginning of an unfinished line; `handoverProgress`; `isHandedOver`; `handoverLinks`; `owed/LINK`, a
+ * part for another device; `repeatHandover`, the recovery key whose handover was lost in a restore; and `recoveryParts`, the digests of the parts for the recovery key, which the account
  * snapshot carries because their sender may be removed before they are read.
  */
 export class Handover {
   static uses = /** @type {const} */ ([
     'account',
-    'charters',
     'clock',
     'contacts',
+    'directory',
     'emit',
     'history',
     'inbox',
     'isClosing',
     'keyRequests',
+    'layers',
     'messenger',
     'missing',
-    'posts',
     'report',
-    'rosters',
     'self',
     'sender',
     'state',
@@ -50,7 +46,7 @@ export class Handover {
   #parts
   #isRepeating = false
 
-  /** @param {import('../parts.js').MessengerParts<typeof Handover.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof Handover.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
@@ -60,10 +56,8 @@ export class Handover {
     return this.#parts.state.get('recoveryParts') ?? []
   }
 
-  /** The position of the inbox up to which this device has neither read the posts nor been handed a record of them. */
-  get skipped() {
-    const { state, self } = this.#parts
-    return (state.get('isHandedOver') ? state.get('post/skipped') : self.stored.joined?.handed) ?? 0
+  get #prefixes() {
+    return ['chain/', 'readers/', 'contact/', ...this.#parts.layers.tell('handedPrefixes').flat(), 'missing/']
   }
 
   /**
@@ -106,8 +100,7 @@ export class Handover {
   }
 
   /**
-   * If this message may be a part, the handover counts as begun, so `caughtUp` reports it as incomplete. The parts for a
-   * recovery key never expire.
+   * If this message may be a part, the handover counts as begun, so `caughtUp` reports it as incomplete. Parts never expire.
    * @param {import('../message.js').Facts} facts of a message whose key this device will not get
    */
   noteUnreadable(facts) {
@@ -149,43 +142,42 @@ export class Handover {
     this.#isRepeating = false
   }
 
-  /** @param {boolean} isForRecoveryKey @returns {AsyncGenerator<Row>} */
-  async *#rows(isForRecoveryKey) {
+  /** @returns {AsyncGenerator<Row>} */
+  async *#rows() {
     const { state, history } = this.#parts
-    yield* prefixes.flatMap((prefix) =>
+    yield* this.#prefixes.flatMap((prefix) =>
       state.under(prefix).map(([key, value]) => /** @type {Row} */ ([prefix, key, value]))
     )
-    // The other device begins to count restores at zero.
-    const { count } = history.restores.tally
-    for await (const { restores = 0, ...stored } of history.all()) {
-      // A handover for a recovery key never expires, so it only names the messages that do.
-      if (isForRecoveryKey && stored.expires) {
-        const { link, from, chat, index, time, expires } = stored
-        yield ['expiring/', link, { link, from, chat, index, time, expires }]
-        continue
-      }
-      history.handedUnsends.noteHanded(stored)
-      yield ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
+    for await (const stored of history.all()) {
+      // The parts never expire, so they only name the messages that do.
+      const { link, from, chat, index, time, expires } = stored
+      yield expires ? ['expiring/', link, { link, from, chat, index, time, expires }] : this.#rowOf(stored)
     }
+  }
+
+  /** The other device begins to count restores at zero. @param {import('../message.js').Facts} message @returns {Row} */
+  #rowOf({ restores = 0, ...stored }) {
+    const { history } = this.#parts
+    const { count } = history.restores.tally
+    history.handedUnsends.noteHanded(stored)
+    return ['history/', stored.link, restores === count ? stored : { ...stored, restores: restores - count }]
   }
 
   /** Resolves with the position of the inbox that it covers. @param {string} to the key of the device, or the public key of a recovery key */
   async give(to, isForRecoveryKey = false) {
-    const { account, clock, inbox, messenger, sender, self } = this.#parts
+    const { account, inbox, messenger, self } = this.#parts
     const { handled } = inbox
-    const expires = isForRecoveryKey ? undefined : Math.max(Date.now(), clock.times?.cluster ?? 0) + lifetimeMs
     /** @type {string[]} */
     const digests = []
     const send = async (/** @type {Uint8Array} */ bytes, /** @type {boolean} */ isLast) => {
       const part = digests.push(digestOf(bytes)) - 1
-      const note = { what: 'handover', for: to, part, parts: part + (isLast ? 1 : 2) }
-      const { link } = await sender.note(self.permalink, note, bytes, { expires, forDevice: to })
-      if (expires) this.mergeLinks([`${sortable(expires)} ${fingerprintOf(link)}`])
+      await this.#sendPart({ for: to, part, parts: part + (isLast ? 1 : 2) }, bytes, isForRecoveryKey)
     }
+    if (!isForRecoveryKey) await this.#giveExpiring(to)
     let lines = [join('[\n')]
     let size = 0
     let separator = ''
-    for await (const row of this.#rows(isForRecoveryKey)) {
+    for await (const row of this.#rows()) {
       lines.push(join(separator + JSON.stringify(row) + '\n'))
       separator = ','
       for (size += lines[lines.length - 1].length; size > partBytes; size = lines[0].length) {
@@ -203,10 +195,60 @@ export class Handover {
     return handled
   }
 
+  /** @param {{ for: string } & Record<string, unknown>} fields @param {Uint8Array} bytes @param {boolean} isForRecoveryKey @param {number} [expires] */
+  async #sendPart(fields, bytes, isForRecoveryKey, expires) {
+    const { sender, self } = this.#parts
+    const note = { what: 'handover', ...fields }
+    const { link } = await sender.note(self.permalink, note, bytes, { expires, forDevice: fields.for })
+    if (!isForRecoveryKey) this.mergeLinks([`${sortable(Date.now())} ${fingerprintOf(link)}`])
+  }
+
+  /** The disappearing messages precede the parts, in notes without a number. Each expires with the last of its messages. @param {string} to */
+  async #giveExpiring(to) {
+    /** @type {Uint8Array[]} */
+    let lines = []
+    let [size, expires] = [0, 0]
+    for await (const stored of this.#parts.history.all()) {
+      const line = stored.expires && join(JSON.stringify(this.#rowOf(stored)) + '\n')
+      if (!line || line.length > partBytes) continue
+      if (size + line.length > partBytes) {
+        await this.#sendPart({ for: to }, concatenate(lines), false, expires)
+        ;[lines, size, expires] = [[], 0, 0]
+      }
+      lines.push(line)
+      size += line.length
+      expires = Math.max(expires, stored.expires)
+    }
+    if (lines.length > 0) await this.#sendPart({ for: to }, concatenate(lines), false, expires)
+  }
+
+  /** A history is owed to an invitation, and to the device that has joined with it. Every device erases it once neither is left. */
+  eraseUnowed() {
+    const { directory, self, state, unsends } = this.#parts
+    const versions = directory.versions(self.permalink)
+    if (versions.length < self.identity.versions) return
+    for (const [link, { key, index }] of state.under('owed/')) {
+      const addedAt = versions.findIndex(({ devices }) => devices.includes(key))
+      const isEntry = (/** @type {any} */ { signers }, /** @type {number} */ i) => i > addedAt && signers.includes(key)
+      const heirs = versions.filter(isEntry).flatMap(({ signers }) => signers)
+      if (addedAt < 0 || [key, ...heirs].some((each) => self.identity.devices.includes(each))) continue
+      state.set({ [`owed/${link}`]: null })
+      unsends.eraseLater({ index, link })
+    }
+  }
+
   /** @param {any} note @param {Uint8Array} bytes @param {import('../message.js').Facts} facts */
-  async take(note, bytes, { index, link, expires, fromRemovedDevice }) {
-    const { state, self, posts, unsends } = this.#parts
-    if (note.for !== self.stored.joined?.as || state.get('isHandedOver')) return
+  async take(note, bytes, { index, link, fromRemovedDevice }) {
+    const { directory, state, self, layers, unsends } = this.#parts
+    const isForRecoveryKey = directory.versions(self.permalink).some(({ paper }) => paper === note.for)
+    const isOwn = note.for === self.stored.joined?.as
+    if (!isOwn && !isForRecoveryKey) state.set({ [`owed/${link}`]: { key: note.for, index } })
+    if (!isOwn || state.get('isHandedOver')) return
+    const erase = () => unsends.erase({ index, link }).catch(() => {}) // If this fails, another device does it later.
+    if (note.part === undefined) {
+      for (const line of textOf(bytes).split('\n')) await this.#takeLine(line, !fromRemovedDevice)
+      return state.save({}).then(erase)
+    }
     const fragments = state.under('handover/')
     const before = this.#progress
     if (!(note.part >= before.next)) return
@@ -228,27 +270,26 @@ export class Handover {
       }),
       handoverProgress: progress
     })
-    if (isLast) this.#finish(progress)
+    if (isLast) this.#finish(progress.isWhole)
     await state.save({})
-    if (expires) await unsends.erase({ index, link }).catch(() => {}) // If this fails, the part expires.
-    if (isLast) await posts.release()
+    if (!isForRecoveryKey) await erase()
+    if (isLast) await layers.offer('handedOver')
     if (isLast) this.#parts.emit('history')
   }
 
-  /** The inbox has been read to its end, so what has not arrived has expired or was deleted. */
+  /** The inbox has been read to its end, so what has not arrived was deleted. */
   caughtUp() {
     const { state, self, keyRequests } = this.#parts
     const isUnfinished =
       !state.get('isHandedOver') && (self.stored.joined?.expectsHistory || state.get('handoverProgress'))
-    if (isUnfinished && !keyRequests.waiting.some((facts) => this.mayBeLatePart(facts)))
-      this.#finish({ isWhole: false, isProven: false })
+    if (isUnfinished && !keyRequests.waiting.some((facts) => this.mayBeLatePart(facts))) this.#finish(false)
     this.#repeatIfRequested()
+    this.eraseUnowed()
   }
 
-  /** @param {{ isWhole: boolean, isProven: boolean }} progress */
-  #finish({ isWhole, isProven }) {
+  /** @param {boolean} isWhole */
+  #finish(isWhole) {
     const { state } = this.#parts
-    if (!(isWhole && isProven) && this.skipped > 0) state.set({ 'post/skipped': this.skipped })
     const fragments = state.under('handover/').map(([key]) => [`handover/${key}`, null])
     state.set({ ...Object.fromEntries(fragments), handoverProgress: null, isHandedOver: true })
     const what =
@@ -273,7 +314,8 @@ export class Handover {
    * @param {Row} row @param {boolean} isProven
    */
   async #takeRow([prefix, key, value], isProven) {
-    const { state, history, contacts, rosters, charters } = this.#parts
+    const { state, history, contacts, layers } = this.#parts
+    if (layers.ask('takeHandedRow', prefix, key, value, isProven)) return
     const existing = state.get(prefix + key)
     if (prefix === 'history/') {
       const { restores = 0, ...row } = value
@@ -282,19 +324,13 @@ export class Handover {
     } else if (prefix === 'expiring/') {
       if (!isExpired(value, this.#parts.clock) && !(await history.find(key)))
         this.#parts.missing.add(value, 'sent_before_joining', value.chat)
-    } else if (prefix === 'groupkey/') {
-      state.set({ [prefix + key]: existing ?? (isProven ? value : { ...value, by: undefined, devices: [] }) })
     } else if (!isProven) {
       if (prefix === 'missing/') state.set({ [prefix + key]: value })
     } else if (prefix === 'contact/') {
       contacts.merge(value)
-    } else if (prefix === 'charter/') {
-      charters.merge(key, value)
-    } else if (prefix === 'group/') {
-      rosters.merge(key, value)
     } else if (prefix === 'readers/') {
       state.set({ [prefix + key]: { ...(existing ?? value), at: 0 } })
-    } else if (prefixes.includes(prefix)) {
+    } else if (this.#prefixes.includes(prefix)) {
       const isNewer = prefix === 'chain/' && value.versions > existing?.versions
       if (existing === undefined || isNewer) state.set({ [prefix + key]: value })
     }

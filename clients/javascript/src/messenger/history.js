@@ -6,16 +6,14 @@ import { HandedUnsends } from './handed-unsends.js'
 import { isExpired, orderOf } from './history-order.js'
 import { IndexedRows } from './indexed-rows.js'
 import { MemoryRows } from './memory-rows.js'
-import { Restores } from '../restore/restores.js'
+import { Restores } from './restores.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
 /** How long after startup the deletion of expired messages waits for the cluster time. They are hidden meanwhile. */
 const clockWaitMs = 20000
 /** An unsend is remembered for this long, because a handover may still bring the message. */
-export const rememberedMs = 30 * dayMs
-/** An author resends only its last, unproven posts, so their earlier copies are among the newest messages of their chat. */
-const copySearchRows = 1000
+const rememberedMs = 30 * dayMs
 
 /**
  * The messages that this device keeps until they expire or are unsent. A message expires when both the local clock and the cluster's
@@ -50,7 +48,7 @@ export class History {
   #isClosed = false
   #hasSwept = false
 
-  /** @param {import('../parts.js').MessengerParts<typeof History.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof History.uses>} parts */
   constructor(parts) {
     this.#parts = parts
     this.restores = new Restores(parts.state)
@@ -85,17 +83,6 @@ export class History {
   /** Returns the message as it is stored. @param {string} link @returns {Promise<Facts | undefined>} */
   find(link) {
     return this.withRow(link, (stored) => stored)
-  }
-
-  /** Whether this post was read before a restore, after which its author has sent it again under a lower number. @param {Facts} facts */
-  async hasRolledBackCopy(facts) {
-    const { group, device, n, time, bytes } = toStored(facts)
-    const { count } = this.restores.tally
-    const rows = await this.#rows.page(group, undefined, copySearchRows)
-    return rows.some(
-      (row) =>
-        (row.restores ?? 0) < count && row.device === device && row.n > n && row.time === time && row.bytes === bytes
-    )
   }
 
   /**

@@ -20,11 +20,11 @@ export class Marks {
     'closed',
     'emit',
     'history',
+    'layers',
     'messenger',
     'options',
     'readers',
     'report',
-    'rosters',
     'self',
     'sender',
     'state'
@@ -36,7 +36,7 @@ export class Marks {
   /** The receipts that have begun to wait since that time, and still do. */
   #early = { count: 0, since: 0 }
 
-  /** @param {import('../parts.js').MessengerParts<typeof Marks.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof Marks.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
@@ -61,9 +61,10 @@ export class Marks {
   note({ from, link, group, private: isPrivate }, kind) {
     const {
       options: { marks = true },
-      rosters
+      layers
     } = this.#parts
-    if (marks && isPrivate && (!group || rosters.closeCircle(group).includes(from))) this.#enqueue(from, kind, link)
+    if (marks && isPrivate && (!group || layers.ask('closeCircle', group)?.includes(from)))
+      this.#enqueue(from, kind, link)
   }
 
   /** @param {string} to @param {string} kind @param {string} link */
@@ -150,10 +151,10 @@ export class Marks {
 
   /** Returns whether the receipt has changed the message. @param {Facts} stored @param {Mark} mark */
   #apply(stored, mark) {
-    const { self, rosters } = this.#parts
+    const { self, layers } = this.#parts
     const isReader =
       stored.from === self.permalink &&
-      (stored.group ? rosters.closeCircle(stored.group) : [stored.to]).includes(mark.from)
+      (stored.group ? layers.ask('closeCircle', stored.group) : [stored.to])?.includes(mark.from)
     const isSame = (/** @type {Mark} */ { device, kind }) => device === mark.device && kind === mark.kind
     if (mark.from === self.permalink && mark.kind === 'read' && !stored.isRead) stored.isRead = true
     else if (isReader && !stored.marks.some(isSame)) stored.marks.push(mark)

@@ -1,33 +1,22 @@
 import { noteType } from '../box.js'
 import { unbase64 } from '../crypto.js'
 import { fileType } from '../files/tree.js'
-import { Charters } from '../groups/charters.js'
-import { Gaps } from '../groups/gaps.js'
-import { GroupKeys } from '../groups/group-keys.js'
-import { GroupNotes } from '../groups/group-notes.js'
-import { GroupPosts } from '../groups/group-posts.js'
-import { GroupSync } from '../groups/group-sync.js'
-import { Proposals } from '../groups/proposals.js'
-import { Rooms } from '../groups/rooms.js'
-import { Rosters } from '../groups/rosters.js'
-import { Unannounced } from '../groups/unannounced.js'
 import { Message } from '../message.js'
 import { isHexId, mayBeUnawaited, readLine } from '../values.js'
 import { Backlog } from './backlog.js'
 import { Contacts } from './contacts.js'
 import { DroppedNotes } from './dropped-notes.js'
-import { Groups } from '../groups/groups.js'
 import { Handover } from './handover.js'
 import { History } from './history.js'
-import { LateMembers } from '../groups/late-members.js'
 import { Marks } from './marks.js'
 import { OwnCopies } from './own-copies.js'
-import { PostConfirmations } from '../groups/post-confirmations.js'
-import { Posts } from '../groups/posts.js'
-import { Unconfirmed } from '../groups/unconfirmed.js'
-import { UnprovenChanges } from '../groups/unproven-changes.js'
 
-/** @typedef {import('../message.js').Facts} Facts */
+/**
+ * @typedef {import('../message.js').Facts} Facts
+ * @typedef {'backlog' | 'contacts' | 'handover' | 'history' | 'marks' | 'ownCopies'} MessengerPart
+ * @typedef {import('../parts.js').Core & Pick<Messenger, MessengerPart> & { messenger: Omit<Messenger, MessengerPart> }} UpToMessenger
+ */
+/** @template {readonly (keyof UpToMessenger)[]} Used @typedef {Pick<UpToMessenger, Used[number]>} MessengerParts */
 
 /**
  * The recipient of an unsend cannot read notes, or is not in the cluster. `takeBack()` then sends a person an ordinary request, and
@@ -38,7 +27,7 @@ function ignoreIfNoReader(error) {
   if (!['not_for_here', 'not_private'].includes(error.code)) throw error
 }
 
-/** Creates the parts that `messenger: true` adds, and routes notes to them (docs/protocol.md, 17.1). */
+/** The layer of messengers: it creates their parts, answers the core's hooks, and routes notes (docs/protocol.md, 17.1). */
 export class Messenger {
   static uses = /** @type {const} */ ([
     'account',
@@ -51,9 +40,11 @@ export class Messenger {
     'heldFiles',
     'inbox',
     'keyRequests',
+    'layers',
     'onTheSide',
     'options',
     'readers',
+    'resends',
     'self',
     'sender',
     'state',
@@ -61,9 +52,8 @@ export class Messenger {
   ])
 
   #parts
-  #hasMissedMessages = false
 
-  /** @param {import('../parts.js').MessengerParts<typeof Messenger.uses>} parts */
+  /** @param {MessengerParts<typeof Messenger.uses>} parts */
   constructor(parts) {
     this.#parts = parts
     this.history = parts.create(History)
@@ -71,91 +61,81 @@ export class Messenger {
     this.ownCopies = parts.create(OwnCopies)
     this.droppedNotes = parts.create(DroppedNotes)
     this.contacts = parts.create(Contacts)
-    this.rosters = parts.create(Rosters)
-    this.groupKeys = parts.create(GroupKeys)
-    this.groups = parts.create(Groups)
-    this.charters = parts.create(Charters)
-    this.proposals = parts.create(Proposals)
-    this.rooms = parts.create(Rooms)
-    this.groupNotes = parts.create(GroupNotes)
-    this.groupPosts = parts.create(GroupPosts)
-    this.groupSync = parts.create(GroupSync)
-    this.unannounced = parts.create(Unannounced)
-    this.posts = parts.create(Posts)
-    this.gaps = parts.create(Gaps)
-    this.postConfirmations = parts.create(PostConfirmations)
-    this.unprovenChanges = parts.create(UnprovenChanges)
-    this.unconfirmed = parts.create(Unconfirmed)
-    this.lateMembers = parts.create(LateMembers)
     this.handover = parts.create(Handover)
     this.backlog = parts.create(Backlog)
   }
 
-  /** The sections that a messenger adds to the account snapshot. */
-  get snapshot() {
-    const { state } = this.#parts
-    const groups = this.rosters.rows
-    return {
-      contacts: state.under('contact/').map(([, contact]) => contact),
-      groups,
-      charters: groups.filter(([id]) => this.charters.versionOf(id) > 0).map(([id]) => [id, this.charters.rowOf(id)]),
+  /** @type {import('../hooks.js').Hooks} */
+  hooks = {
+    load: () => this.history.load(),
+    prepare: (connection) => this.#checkLastSent(connection),
+    begin: (connection) => {
+      this.marks.flush()
+      this.contacts.greet(connection)
+    },
+    caughtUp: () => {
+      this.handover.caughtUp()
+      mayBeUnawaited(this.droppedNotes.sendCopies())
+    },
+    devicesChanged: () => this.handover.eraseUnowed(),
+    finishWork: (msMax) =>
+      Promise.all([
+        Promise.race([this.backlog.whenIdle(), this.#parts.attachment.pause(msMax)]),
+        this.contacts.sayGoodbye()
+      ]),
+    end: () => {
+      this.marks.end()
+      this.contacts.end()
+    },
+    close: () => this.history.close(),
+
+    mayDeliver: () => this.backlog.resume(),
+    handledMax: () => this.backlog.handledMax,
+    takeMessage: (facts, standing) => this.take(facts, standing).then(() => true),
+    delivered: () => this.history.restores.noteDelivery(),
+    expectsGone: (link) => this.handover.isPart(link),
+    inboxIsReadAgain: (hasChanged) => void (hasChanged && this.history.restores.noteChangedInbox()),
+    needsRestricted: (facts) => this.handover.mayBeLatePart(facts),
+    unreadable: (facts) => this.handover.noteUnreadable(facts),
+    presence: (who, device, status) => this.contacts.hear(who, device, status),
+    catchUp: (connection) => this.catchUp(connection),
+    readInbox: () => this.readInbox(),
+
+    copyOf: (draft) => this.ownCopies.draftFor(draft),
+    publishing: () => this.history.restores.watchIndexes(),
+    accepted: (message, place, copy) => this.#accepted(message, place, copy),
+    refused: (message, error) => this.ownCopies.noteRefusal(message, error),
+    dropped: (message) => this.droppedNotes.replace(message),
+    takeBack: (sent) => this.takeBack(sent),
+    deleteCopies: (link) => this.deleteCopies(link),
+
+    snapshot: () => ({
+      contacts: this.#parts.state.under('contact/').map(([, contact]) => contact),
       handoverLinks: this.handover.links,
       recoveryParts: this.handover.recoveryParts,
       ...this.history.handedUnsends.section
-    }
+    }),
+    mergeSnapshot: ({ contacts = [], handoverLinks = [], recoveryParts = [], unsent = [] }) => {
+      for (const contact of contacts) this.contacts.merge(contact)
+      this.handover.mergeLinks(handoverLinks)
+      this.handover.mergeRecoveryParts(recoveryParts)
+      this.history.handedUnsends.merge(unsent)
+      return ['contacts', 'handoverLinks', 'recoveryParts', 'unsent']
+    },
+    snapshotIsOutdated: () => void this.tellOwn({ what: 'account' }),
+    findInHistory: (link) => this.history.find(link),
+    giveHistory: (key) => this.handover.give(key),
+    giveHistoryToRecoveryKey: (key) => this.handover.giveToRecoveryKey(key),
+    lostHistoryOfRecoveryKey: (key) => this.handover.requestRepeat(key)
   }
 
-  /** Returns the sections that it does not know. @param {Record<string, any>} sections */
-  mergeSnapshot({
-    contacts = [],
-    groups = [],
-    charters = [],
-    handoverLinks = [],
-    recoveryParts = [],
-    unsent = [],
-    ...others
-  }) {
-    for (const contact of contacts) this.contacts.merge(contact)
-    this.handover.mergeLinks(handoverLinks)
-    for (const [id, row] of charters) this.charters.merge(id, row)
-    for (const [id, roster] of groups) this.rosters.merge(id, roster)
-    this.handover.mergeRecoveryParts(recoveryParts)
-    this.history.handedUnsends.merge(unsent)
-    return others
-  }
-
-  /** A message was deleted before it was delivered. It may have changed a group. */
-  noteGone() {
-    this.#hasMissedMessages = true
-  }
-
-  /** All that was in the inbox at this time has been read. @param {import('../clock.js').Times | undefined} time */
-  caughtUp(time) {
-    this.posts.askForEarlierKeys() // before an incomplete handover counts as finished
-    this.handover.caughtUp()
-    this.postConfirmations.ask()
-    this.unconfirmed.dropExpired()
-    this.proposals.resume()
-    this.rooms.replaceDropped()
-    mayBeUnawaited(this.droppedNotes.sendCopies())
-    this.charters.watchAdmins()
-    this.groupSync.introduceDevice()
-    for (const { id } of this.#hasMissedMessages ? this.rosters.all : []) this.groupSync.ask(id)
-    this.#hasMissedMessages = false
-    if (time) this.groupKeys.forget(time)
-  }
-
-  /** @param {import('../connection.js').Connection} connection */
-  begin(connection) {
-    this.marks.flush()
-    this.groupPosts.flush()
-    this.contacts.greet(connection)
-    this.lateMembers.checkResentPosts(connection)
-  }
-
-  /** @param {Error} error */
-  end(error) {
-    for (const part of [this.marks, this.contacts, this.groupPosts, this.proposals]) part.end(error)
+  /** Notices a restore that has rolled back only what this device has sent. @param {import('../connection.js').Connection} connection */
+  async #checkLastSent(connection) {
+    const before = this.history.restores.tally
+    if (!before.lastSent) return
+    const { to, n } = before.lastSent
+    const tail = (await this.#parts.readers.refresh(connection, [], [to])).get(to)
+    if (tail && tail.n < n) this.history.restores.noteRollback(before)
   }
 
   /**
@@ -190,11 +170,11 @@ export class Messenger {
 
   /**
    * Records a message that the cluster has accepted. A post enters the history only when its room forwards it.
-   * @param {import('../message.js').Draft} draft @param {any} outcome
+   * @param {import('../message.js').Draft} draft @param {import('../hooks.js').Place} place
+   * @param {import('../hooks.js').Place} [copy] that was accepted in the same batch
    */
-  async accepted(draft, { link, index, n }) {
+  async #accepted(draft, { link, index, n }, copy) {
     const { to, type, contentType, body, thread, replyTo, time, expires, version, sealed, group, isQuiet } = draft
-    if (group) this.unconfirmed.add(draft, { link, index, n })
     const { permalink, key } = this.#parts.self
     if (isQuiet || group || to === permalink) return
     this.history.restores.noteSent(to, n)
@@ -212,8 +192,20 @@ export class Messenger {
       n,
       private: Boolean(sealed)
     }
-    await this.#keepOwn({ ...message, bytes: unbase64(body), from: permalink, device: key })
-    this.ownCopies.send(message, unbase64(body))
+    const place = copy && { copy: { index: copy.index, link: copy.link } }
+    await this.#keepOwn({ ...message, ...place, bytes: unbase64(body), from: permalink, device: key })
+    await this.ownCopies.withdraw(draft, link)
+    if (!copy) this.ownCopies.send(message, unbase64(body))
+  }
+
+  /** The sending device waits for the outcome. A later copy corrects the log index of one that was accepted without its message. @param {Facts} sent */
+  async #takeCopy(sent) {
+    const { sender, resends } = this.#parts
+    if (sender.isWaiting(sent.link)) return
+    const known = await this.history.find(sent.link)
+    if (known && known.index !== sent.index && sent.index !== sent.copy.index)
+      resends.noteMoved({ ...known, link: sent.link, index: sent.index })
+    await this.#keepOwn(sent)
   }
 
   /** @param {Facts} facts */
@@ -228,7 +220,9 @@ export class Messenger {
   async takeBack({ to, link, group }) {
     const { sender, self } = this.#parts
     const note = { what: 'back', link }
-    const notes = group ? [this.groupPosts.postNote(group, note)] : [sender.note(to, note), this.tellOwn(note)]
+    const notes = group
+      ? [this.#parts.layers.ask('postNote', group, note)]
+      : [sender.note(to, note), this.tellOwn(note)]
     const accepted = Promise.all(notes.map((each) => each?.catch(ignoreIfNoReader)))
     const deleteOwnCopy = () => this.history.takeBack(self.permalink, link)
     // The author may have been removed from the group. The members then keep the post, and so does the author.
@@ -256,7 +250,6 @@ export class Messenger {
     const { self, clock } = this.#parts
     const { position, index, link } = facts
     if (facts.private && facts.type === noteType) return this.#takeNote(facts, standing)
-    if ((await this.unconfirmed.takeRefusal(facts)) || (await this.rooms.takeRefusal(facts))) return
     const isOwnPost = facts.group && facts.from === self.permalink
     // After a recovery, `read` is how far the lost devices had come. Their read marks follow the stored history.
     const { old = 0, read } = self.stored.joined ?? {}
@@ -280,15 +273,13 @@ export class Messenger {
     const { from, device } = facts
     const isOwn = from === this.#parts.self.permalink
     if (isOwn && isHexId(note.message?.link)) {
-      if (note.what === 'sent') await this.#keepOwn(this.ownCopies.read(note, bytes, facts))
+      if (note.what === 'sent') await this.#takeCopy(this.ownCopies.read(note, bytes, facts))
       if (note.what === 'uncopied') await this.ownCopies.takeUncopied(note, facts)
     }
-    await this.groupNotes.takeNote(note, bytes, facts, standing)
     if (note.what === 'handover' && isOwn) await this.handover.take(note, bytes, facts)
     // Only the node says that such a note precedes the removal of its device.
     if (standing === 'unknown') return
     if (note.what === 'account' && isOwn) this.#parts.account.changed()
-    if (note.what === 'post') await this.posts.takeForwarded(note, bytes, facts)
     if (note.what === 'marks') await this.marks.take(note, facts)
     if (note.what === 'back' && isHexId(note.link)) {
       this.#parts.keyRequests.drop(note.link, from)

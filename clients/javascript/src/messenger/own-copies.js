@@ -1,9 +1,14 @@
 // docs/protocol.md, section 17.1: the `sent` and `uncopied` notes.
+import { unbase64 } from '../crypto.js'
 import { SignetError } from '../errors.js'
+import { noteOf } from '../message.js'
 import { directNoteIn } from '../repeatable-notes.js'
-import { isHexId } from '../values.js'
+import { isHexId, mayBeUnawaited } from '../values.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
+
+/** In base64. Two larger messages might not fit in one batch. */
+const earlyCopyCharactersMax = 128 * 1024
 
 const copiedFields = [
   'to',
@@ -22,16 +27,33 @@ const copiedFields = [
 
 /** The copies of a sent message for the author's other devices. A copy is a little larger than its message, so it can be too large. */
 export class OwnCopies {
-  static uses = /** @type {const} */ (['clock', 'closed', 'history', 'messenger', 'missing', 'report'])
+  static uses = /** @type {const} */ (['clock', 'closed', 'history', 'messenger', 'missing', 'report', 'self'])
 
   #parts
 
-  /** @param {import('../parts.js').MessengerParts<typeof OwnCopies.uses>} parts */
+  /** @param {import('./messenger.js').MessengerParts<typeof OwnCopies.uses>} parts */
   constructor(parts) {
     this.#parts = parts
   }
 
-  /** @param {Partial<Facts>} sent @param {Uint8Array} bytes */
+  /** The copy that leaves in the batch of its message, which gives it the link (copies.js). @param {import('../message.js').Draft} draft */
+  draftFor({ to, type, contentType, thread, replyTo, time, expires, version, body, isQuiet, group }) {
+    const { permalink, identity } = this.#parts.self
+    if (isQuiet || group || to === permalink || identity.devices.length < 2 || body.length > earlyCopyCharactersMax)
+      return undefined
+    const message = { to, type, contentType, thread, replyTo, time, expires, version }
+    return { ...noteOf(permalink, { what: 'sent', message }, unbase64(body)), expires }
+  }
+
+  /** The cluster can accept a copy, and refuse its message or accept it under another link. @param {any} message of the outbox @param {string} [link] */
+  async withdraw({ copiedAs }, link) {
+    const { history, messenger, self } = this.#parts
+    if (!copiedAs || copiedAs === link) return
+    messenger.tellOwn({ what: 'back', link: copiedAs })
+    await history.takeBack(self.permalink, copiedAs)
+  }
+
+  /** For a message that was accepted without its copy. @param {Partial<Facts>} sent @param {Uint8Array} bytes */
   send(sent, bytes) {
     const { clock, messenger } = this.#parts
     const message = Object.fromEntries(copiedFields.map((name) => [name, sent[name]]))
@@ -46,10 +68,12 @@ export class OwnCopies {
     }
   }
 
-  /** A control message was refused, as one can be once it is encrypted. @param {import('../message.js').Draft} draft @param {SignetError} error */
+  /** A copy can be too large once it is encrypted. After `fork`, the message may have been sent. @param {import('../message.js').Draft} draft @param {SignetError} error */
   noteRefusal(draft, { code }) {
+    if (this.#parts.closed) return
+    if (code !== 'fork') mayBeUnawaited(this.withdraw(draft))
     const note = code === 'too_large' && directNoteIn(draft)
-    if (note?.what === 'sent' && !this.#parts.closed) this.#announceMissing(note.message)
+    if (note?.what === 'sent' && note.message.index) this.#announceMissing(note.message)
   }
 
   /** @param {Partial<Facts>} message */
@@ -63,7 +87,7 @@ export class OwnCopies {
   /** Returns the message that a `sent` note of this identity holds. @param {any} note @param {Uint8Array} bytes @param {Facts} facts */
   read({ message }, bytes, { from, device, fromRemovedDevice, index, link }) {
     const { to, type, contentType, thread, replyTo, time, expires, version, n } = message
-    const place = { link: message.link, index: message.index, private: message.private, copy: { index, link } }
+    const place = { link: message.link, index: message.index ?? index, private: message.private, copy: { index, link } }
     const contents = { type, contentType, thread, replyTo, time, expires, version, bytes }
     return { to, n, ...place, ...contents, from, device, fromRemovedDevice }
   }

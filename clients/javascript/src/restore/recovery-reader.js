@@ -8,7 +8,7 @@ import { unbase64 } from '../crypto.js'
  * Durable: `recoveryReader`: {paper, signed}.
  */
 export class RecoveryReader {
-  static uses = /** @type {const} */ (['handover', 'readers', 'self', 'state'])
+  static uses = /** @type {const} */ (['layers', 'readers', 'self', 'state'])
 
   #parts
 
@@ -34,11 +34,11 @@ export class RecoveryReader {
 
   /** The node must have been asked about our identity on this connection. @param {import('../connection.js').Connection} connection */
   async publishIfLost(connection) {
-    const { state, readers, self, handover } = this.#parts
+    const { state, readers, self, layers } = this.#parts
     const { paper, signed } = state.get('recoveryReader') ?? {}
     if (!signed || paper !== this.#recoveryKey || readers.of(self.permalink).shown[paper]) return
     // The history for that key was stored after the announcement, so it is lost too.
-    await handover?.requestRepeat(paper)
+    await layers.ask('lostHistoryOfRecoveryKey', paper)
     await connection.ask('readers', { publish: signed })
   }
 }

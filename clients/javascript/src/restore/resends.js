@@ -6,7 +6,7 @@
  * `moved/LINK`: {index, expires} of a message that was accepted again at another log index, which can happen without a new link.
  */
 export class Resends {
-  static uses = /** @type {const} */ (['clock', 'messenger', 'rosters', 'state', 'unconfirmed', 'unsends'])
+  static uses = /** @type {const} */ (['clock', 'layers', 'state', 'unsends'])
 
   #parts
 
@@ -34,9 +34,9 @@ export class Resends {
 
   /** @param {{ to: string, group?: string }} message @param {{ link: string, index: number }} place */
   async #unsendAgain({ to, group }, place) {
-    const { messenger, unconfirmed, rosters, unsends } = this.#parts
-    unconfirmed?.dropDraft(place.link)
-    if (!group || rosters?.isMember(group)) await messenger?.takeBack({ to, group, ...place })
+    const { layers, unsends } = this.#parts
+    layers.tell('erased', place.link)
+    if (!group || layers.ask('isInGroup', group)) await layers.ask('takeBack', { to, group, ...place })
     unsends.eraseLater(place)
   }
 
@@ -46,10 +46,18 @@ export class Resends {
    * @param {any} message of the outbox, with its earlier place @param {{ link: string, index: number }} place
    */
   async noteAcceptedAgain({ to, group, link, index, expires, isErased }, place) {
-    const { state } = this.#parts
-    if (place.index > 0 && place.index !== index)
-      state.set({ [`moved/${place.link}`]: { index: place.index, expires } })
+    if (place.index > 0 && place.index !== index) this.noteMoved({ ...place, expires })
     if (isErased && link === place.link) await this.#unsendAgain({ to, group }, place)
+  }
+
+  /** @param {{ link: string, index: number, expires?: number }} message */
+  noteMoved({ link, index, expires }) {
+    this.#parts.state.set({ [`moved/${link}`]: { index, expires } })
+  }
+
+  /** @param {string} link */
+  hasMoved(link) {
+    return this.#parts.state.get(`moved/${link}`) !== undefined
   }
 
   /** The log index that a message has now. @param {{ link: string, index: number }} place */

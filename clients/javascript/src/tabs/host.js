@@ -174,8 +174,8 @@ export class Host {
   /** The properties go with the messages, so a listener sees what its event has changed. @param {any[]} messages */
   #send(messages) {
     if (!this.#device || this.#ended.signal.aborted) return
-    const { client, messenger } = this.#device
-    const names = [...mirrored, 'setAside', ...(messenger ? mirroredOfMessengers : [])]
+    const { client, options } = this.#device
+    const names = [...mirrored, 'setAside', ...(options.messenger ? mirroredOfMessengers : [])]
     const isFilePart = (/** @type {any} */ { what, value }) => what === 'progress' || value?.count > 0
     const properties = messages.every(isFilePart)
       ? undefined

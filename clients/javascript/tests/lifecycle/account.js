@@ -1,5 +1,4 @@
 // Checks what must survive every device: the device list, contacts, groups, objects and files.
-import { days } from './calendar.js'
 import { circumstancesOf } from './delivery.js'
 import { fileContentsOf } from './message-steps.js'
 import { mayBeDeleted, mustOpenFile } from './rules.js'
@@ -21,23 +20,6 @@ export function checkContacts(world, { name, person, app, marks }) {
 }
 
 /**
- * Only an encrypted note proves a charter of an erased admin. A device that cannot decrypt that note has to ask an admin.
- * @param {import('./model.js').Model} model @param {import('./model.js').Person} person @param {import('./model.js').Group} group
- */
-function waitsForProof(model, person, { admins, everAdmins }) {
-  const answeredAt = Math.max(...[...admins].map(({ onlineAt }) => onlineAt))
-  return (
-    [...everAdmins].some(({ erasedAt }) => erasedAt < Infinity) &&
-    model
-      .devicesOf(person)
-      .some(
-        ({ origin, recoveryKey, joinedAt }) =>
-          origin === 'recovered' && !recoveryKey.hasHistory && joinedAt > answeredAt
-      )
-  )
-}
-
-/**
  * The code and the text of a finding, or undefined if the device shows the group correctly.
  * @param {import('./model.js').Model} model @param {Device} device @param {import('./model.js').Group} group
  */
@@ -53,31 +35,18 @@ function differenceIn(model, { name, person, app }, group) {
   if (names !== expected || shown.owner !== group.owner.permalink)
     return ['members-differ', `${name} has ${names} in ${group.name} instead of ${expected}`]
   const hasAdmins = members.every((each) => shown.admins.includes(each.permalink) === group.admins.has(each))
-  if (!hasAdmins && waitsForProof(model, person, group)) return undefined
-  // A device that cannot decrypt a title, or distrusts the removed device that has sent it, has to ask an admin.
-  // If the author of the title has stepped down, no admin may have been able to read it.
-  const isKnown = [person, ...group.admins].some(({ titlesShown }) => titlesShown.has(group.title))
-  const mayAskLater =
-    (model.dayOf(model.now) < days.at(-1) || !isKnown) &&
-    model.devices.some(
-      ({ origin, state, restoredAt }) => origin === 'recovered' || state === 'removed' || restoredAt >= 0
-    )
-  // Only an admin repeats a title that retention has deleted.
-  const canTell = (who) => model.devicesOf(who).some(({ state }) => state === 'usable')
-  const mayBeLost = model.retention && ![...group.admins].some(canTell)
-  if (!(hasAdmins && (shown.name === group.title || mayAskLater || mayBeLost)))
-    return ['admins-differ', `${name} has ${hasAdmins ? 'another title' : 'other admins'} in ${group.name}`]
+  if (!hasAdmins) return ['admins-differ', `${name} has other admins in ${group.name}`]
+  // The room keeps the key of a title for the devices of that time. A later one gets it from them, or with the next post.
+  const mayLackKey = !person.titlesShown.has(group.title) && model.devicesOf(person).some(({ origin }) => origin !== 'first')
+  if (shown.name !== group.title && !mayLackKey) return ['title-differs', `${name} has another title in ${group.name}`]
   return undefined
 }
 
 /** @param {World} world @param {Device} device */
 export function checkGroups(world, device) {
-  const { outdatedGroups } = device.person
   for (const group of world.model.livingGroups) {
     const difference = differenceIn(world.model, device, group)
-    if (!difference) outdatedGroups.delete(group)
-    else if (outdatedGroups.has(group)) world.count('outdated groups')
-    else world.report(difference[0], device.marks, difference[1])
+    if (difference) world.report(difference[0], device.marks, difference[1])
   }
 }
 

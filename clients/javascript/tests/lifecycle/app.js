@@ -24,6 +24,8 @@ export class App {
    * @type {{ key: string, day: number, localDay: number }[]}
    */
   announced = []
+  /** What the node shows in place of a group's record, until the client sends something to the room. @type {{ id: string, versions: any[] } | undefined} */
+  falseRecord
   releaseHandler = () => {}
   #handling
   #world
@@ -132,8 +134,17 @@ export class App {
     }
   }
 
+  /** The false answer to a query, if there is one. */
+  lieAbout({ name, actor, text }) {
+    const { id, versions } = this.falseRecord ?? {}
+    if (name !== 'record' || actor !== `room/${id}`) return undefined
+    const { number, link } = versions.at(-1)
+    return { text: JSON.stringify({ newest: { number, link }, readable: number, versions: versions.slice(Number(text)) }) }
+  }
+
   /** @param {string | undefined} topic @param {any[]} parts */
   noteRequest(topic, parts) {
+    if (topic === 'outbox') this.falseRecord = undefined
     this.#world.noteRequest(topic, parts)
     if (topic !== 'readers' || !parts[0].publish) return
     // docs/protocol.md, 16.1: the device key is at byte 33 of an announcement, and the encryption key at byte 85.

@@ -1,6 +1,6 @@
 // A child process of run.js. It takes several seeds through the calendar in lock step, on one node.
 import { once } from 'node:events'
-import { days, retentionOf } from './calendar.js'
+import { days, restoreDay, retentionOf } from './calendar.js'
 import { instrumentGlobals, loadClient, memoiseSodium } from './instruments.js'
 import { containsPlaintext } from './secrecy.js'
 import { Server } from './server.js'
@@ -26,13 +26,22 @@ async function runCohort({ seeds, binary, client }) {
   await server.start(retentionOf(seeds[0]))
   const worlds = seeds.map((seed) => new World(seed, server, library))
   const years = worlds.map((world) => new Year(world))
-  for (const day of days) {
-    await server.advanceTo(day)
+  const inAllYears = async (action) => {
     const waiting = [...years]
     const work = async () => {
-      while (waiting.length > 0) await waiting.shift().runDay()
+      while (waiting.length > 0) await action(waiting.shift())
     }
     await Promise.all(Array.from({ length: seedsAtOnce }, work))
+  }
+  for (const day of days) {
+    await server.advanceTo(day)
+    await inAllYears((year) => year.runDay())
+    if (day !== restoreDay) continue
+    await server.backUp()
+    await inAllYears((year) => year.runAfterBackup())
+    const index = await server.restore()
+    // The clients wait for seconds before they accept a shorter inbox, so all seeds do that side by side.
+    await Promise.all(years.map((year) => year.runAfterRestore(index)))
   }
   for await (const [name, bytes] of server.contents()) {
     if (!containsPlaintext(bytes)) continue

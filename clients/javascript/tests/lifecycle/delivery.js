@@ -1,5 +1,5 @@
 // Compares the history of a device with the entitlement rules.
-import { entitlement, isAuthorsRemovalErased, isByMember, mayRead, permittedLosses } from './rules.js'
+import { entitlement, isByMember, mayRead, permittedLosses } from './rules.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -113,7 +113,7 @@ function checkPresent(world, device, message, shown) {
   if (device.held.has(message)) return
   world.count('deliveries')
   if (!mayRead(model, device, message)) report('shown-to-outsider', 'without being entitled to it')
-  if (!isByMember(model, message) && !isAuthorsRemovalErased(message, device.person))
+  if (!isByMember(model, message))
     report('post-by-outsider', 'although its author had been removed')
   if (shown.from !== message.sender.person.permalink || !shown.private)
     report('wrong-attribution', 'with wrong details')

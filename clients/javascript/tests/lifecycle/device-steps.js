@@ -2,9 +2,8 @@
 import { act, pickDevice, wake } from './actors.js'
 import { dayMs } from './calendar.js'
 import { heldBy } from './delivery.js'
-import { prepareErasure } from './group-steps.js'
+import { succeed } from './group-steps.js'
 import { interruptible } from './interruptions.js'
-import { isLateInvitation } from './rules.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -91,7 +90,7 @@ export async function useInvitations(world) {
   for (const device of model.devices.filter(({ state, awayUntil }) => state === 'invited' && awayUntil <= world.day)) {
     await world.step(`${device.name} joins with its invitation`, async () => {
       Object.assign(device, { state: 'usable', joinedAt: model.now })
-      const isLate = isLateInvitation(model, device)
+      const isLate = world.day - model.dayOf(device.addedAt) > 30
       device.marks.add(isLate ? 'late-invitation' : 'invited')
       await interruptible(world, device, 'open', () => world.open(device, { identity: device.invitation }), {
         writesMax: 30
@@ -270,7 +269,6 @@ export async function erasePerson(world) {
   const { model, random } = world
   if (model.livingPeople.length < model.people.length || world.day < 30) return false
   const person = random.pick(model.people)
-  const afterErasure = await prepareErasure(world, person)
   await world.step(`${person.name} is erased`, async () => {
     for (const device of listed(world, person)) {
       await device.app.close()
@@ -279,5 +277,5 @@ export async function erasePerson(world) {
     await world.server.erase(person.permalink)
     person.erasedAt = model.now
   })
-  await afterErasure()
+  await succeed(world)
 }

@@ -1,7 +1,6 @@
 // Steps that change groups. A step returns false if it is not possible today.
-import { act, available, pickDevice, pickOther, wake } from './actors.js'
+import { act, pickDevice, pickOther, wake } from './actors.js'
 import { interruptible } from './interruptions.js'
-import { groupsWithDeletedChanges } from './rules.js'
 
 /**
  * @typedef {import('./world.js').World} World
@@ -13,14 +12,7 @@ import { groupsWithDeletedChanges } from './rules.js'
 
 const groupsMax = 3
 
-/** Whether the device must know the present members. @param {World} world @param {Device} device @param {Group} group */
-export const knows = ({ model, day }, { person }, group) =>
-  !person.outdatedGroups.has(group) && !groupsWithDeletedChanges(model, person, day).includes(group)
-
-const viewOf = (client, group) => client.groups.find(({ id }) => id === group.id)
-
-/** @param {World} world @param {Group} group @param {(device: Device) => unknown} fits */
-const pickKnowing = (world, group, fits) => pickDevice(world, (each) => fits(each) && knows(world, each, group))
+export const viewOf = (client, group) => client.groups.find(({ id }) => id === group.id)
 
 /** @param {World} world */
 export async function createGroup(world) {
@@ -44,10 +36,8 @@ export async function createGroup(world) {
       id,
       owner,
       admins: new Set([owner]),
-      everAdmins: new Set([owner]),
       memberships: [],
-      changedAt: [],
-      abandonedAt: Infinity
+      isAbandoned: false
     }
     model.groups.push(group)
     for (const person of [owner, ...others]) model.join(group, person)
@@ -55,26 +45,25 @@ export async function createGroup(world) {
 }
 
 /** @param {Change} change */
-const describe = ({ kind, person, title }) => `${kind} ${person?.name ?? title}`
+export const describe = ({ kind, person, title }) => `${kind} ${person?.name ?? title}`
 /** @param {Change} change */
-const requestOf = ({ kind, person, title }) => ({ [kind]: title ?? [person.permalink] })
+export const requestOf = ({ kind, person, title }) => ({ [kind]: title ?? [person.permalink] })
 
 /** @param {any} view @param {Change} change */
-function holds(view, { kind, person, title }) {
+export function holds(view, { kind, person, title }) {
   if (kind === 'name') return view?.name === title
   const list = ['add', 'remove'].includes(kind) ? view?.members : view?.admins
   return list?.includes(person.permalink) === ['add', 'promote'].includes(kind)
 }
 
 /** @param {World} world @param {Group} group @param {Change} change */
-function record(world, group, { kind, person, title }) {
+export function record(world, group, { kind, person, title }) {
   const { model } = world
   const isMember = model.membersOf(group).includes(person)
-  group.changedAt.push(model.now)
   if (kind === 'name') group.title = title
   if (kind === 'add' && !isMember) model.join(group, person)
   if (kind === 'demote') group.admins.delete(person)
-  if (kind === 'promote' && isMember) for (const set of [group.admins, group.everAdmins]) set.add(person)
+  if (kind === 'promote' && isMember) group.admins.add(person)
   if (kind !== 'remove' || !isMember) return
   model.leave(group, person)
   const device = model.devicesOf(person).findLast(({ state }) => state === 'usable')
@@ -82,7 +71,7 @@ function record(world, group, { kind, person, title }) {
 }
 
 /** @param {World} world @param {Group} group @param {Device} device @returns {Change | undefined} */
-function pickChange(world, group, device) {
+export function pickChange(world, group, device) {
   const { model, random } = world
   const person = pickOther(world, device)
   if (!model.membersOf(group).includes(person)) return { kind: 'add', person }
@@ -95,7 +84,7 @@ function pickChange(world, group, device) {
 /** @param {World} world */
 export async function changeGroup(world) {
   const group = world.random.pick(world.model.livingGroups)
-  const device = group && pickKnowing(world, group, ({ person }) => group.admins.has(person))
+  const device = group && pickDevice(world, ({ person }) => group.admins.has(person))
   const change = device && pickChange(world, group, device)
   if (!change) return false
   const action = async (client) => {
@@ -114,7 +103,7 @@ export async function changeGroup(world) {
 /** Each change must hold in the end, unless the other one contradicts it. @param {World} world */
 export async function changeConcurrently(world) {
   const group = world.random.pick(world.model.livingGroups.filter(({ admins }) => admins.size > 1))
-  const pick = (not) => pickKnowing(world, group, ({ person }) => group.admins.has(person) && person !== not)
+  const pick = (not) => pickDevice(world, ({ person }) => group.admins.has(person) && person !== not)
   const first = group && pick(undefined)
   const devices = [first, first && pick(first.person)]
   const changes = devices.map((device) => device && pickChange(world, group, device))
@@ -134,9 +123,6 @@ export async function changeConcurrently(world) {
         if (!mayLose && !(isDone && outcomes[i].status === 'fulfilled'))
           world.report('change-lost', [change.kind], `${devices[i].name}: ${describe(change)}`)
         if (isDone) record(world, group, change)
-        // A removal that is not completed may have taken the role of an admin.
-        else if (change.kind === 'remove' && !view.admins.includes(change.person.permalink))
-          record(world, group, { ...change, kind: 'demote' })
       }
     }
   )
@@ -144,29 +130,19 @@ export async function changeConcurrently(world) {
 
 /** The first of the successors that this device shows. @param {World} world @param {Group} group @param {Device} device */
 function successorOf({ model }, group, { app }) {
-  const { successors } = app.use((client) => viewOf(client, group))
+  const { successors = [] } = app.use((client) => viewOf(client, group)) ?? {}
   return successors
     .map((permalink) => model.membersOf(group).find((each) => each.permalink === permalink))
     .find(Boolean)
 }
-
-/** A device of an admin, even if it is away. @param {World} world @param {Group} group */
-const adminDeviceOf = (world, group) =>
-  world.model.devices.find(
-    (each) => each.state === 'usable' && group.admins.has(each.person) && knows(world, each, group)
-  )
 
 /** @param {World} world */
 export async function leaveGroup(world) {
   const { model } = world
   const group = world.random.pick(model.livingGroups)
   const members = group ? model.membersOf(group) : []
-  const device = pickKnowing(world, group, ({ person }) => members.includes(person))
+  const device = pickDevice(world, ({ person }) => members.includes(person))
   if (!device) return false
-  // A leave with an outdated count takes effect for the others when an admin reads it. The model needs that before the next post.
-  const needsAdmin = device.person.missedRemovals.has(group)
-  const admin = needsAdmin && adminDeviceOf(world, group)
-  if (needsAdmin && !admin) return false
   await wake(world, [device])
   const isLastAdmin = group.admins.size === 1 && group.admins.has(device.person)
   const successor = isLastAdmin && successorOf(world, group, device)
@@ -180,36 +156,22 @@ export async function leaveGroup(world) {
     record(world, group, { kind: 'promote', person: successor })
     world.count('handovers of groups')
   })
-  if (!admin) return
-  admin.awayUntil = 0
-  await wake(world, [admin])
-  world.count('leaves after a missed removal')
 }
 
-/**
- * An erasure deletes the changes that this person has made. The model follows a group further only if every member has read them.
- * Resolves with what to do after the erasure.
- * @param {World} world @param {Person} erased
- */
-export async function prepareErasure(world, erased) {
-  const groups = world.model.livingGroups.filter(({ everAdmins }) => everAdmins.has(erased))
-  if (groups.length > 0) await wake(world, available(world))
-  return async () => {
-    for (const group of groups) {
-      const deviceOf = (person) => world.online.find((each) => each.person === person && knows(world, each, group))
-      const isFollowed = world.model.livingPeople.every(deviceOf)
-      group.admins.delete(erased)
-      for (const ended of group.memberships.filter(({ leftAt }) => leftAt < Infinity))
-        ended.erasedFor = world.model.people.filter(({ onlineAt }) => onlineAt < ended.leftAt)
-      const [member] = world.model.membersOf(group)
-      const successor = isFollowed && member && group.admins.size === 0 && successorOf(world, group, deviceOf(member))
-      if (!isFollowed || (group.admins.size === 0 && !successor)) group.abandonedAt = erased.erasedAt
-      if (!successor) continue
-      await act(world, deviceOf(successor), `succeeds ${erased.name} in ${group.name}`, (client) =>
-        client.changeGroup(group.id, {})
-      )
-      record(world, group, { kind: 'promote', person: successor })
-      world.count('successions')
-    }
+/** The first successor takes over each group that has lost its admins, even if their devices were away. @param {World} world */
+export async function succeed(world) {
+  const { model } = world
+  for (const group of model.livingGroups) {
+    for (const admin of group.admins) if (admin.erasedAt < Infinity) group.admins.delete(admin)
+    if (group.admins.size > 0) continue
+    const deviceOf = (person) => person && model.devicesOf(person).find(({ state }) => state === 'usable')
+    const witness = model.membersOf(group).map(deviceOf).find(Boolean)
+    if (witness) await wake(world, [witness])
+    const successor = witness && successorOf(world, group, witness)
+    group.isAbandoned = !deviceOf(successor)
+    if (group.isAbandoned) continue
+    await act(world, deviceOf(successor), `takes over ${group.name}`, (client) => client.changeGroup(group.id, {}))
+    record(world, group, { kind: 'promote', person: successor })
+    world.count('successions')
   }
 }

@@ -56,7 +56,12 @@ export async function memoiseSodium() {
 }
 
 function instrumentConnection({ prototype }) {
-  const { open, ask } = prototype
+  const { open, ask, askUntil } = prototype
+  prototype.askUntil = function (until, topic, fields, ...data) {
+    const lie = topic === 'query' && currentApp.getStore().lieAbout(fields)
+    const asking = lie ? Promise.resolve(lie) : askUntil.call(this, until, topic, fields, ...data)
+    return topic === 'query' ? asking.finally(currentApp.getStore().beginWork({ isRequest: true })) : asking
+  }
   prototype.open = function (...values) {
     currentApp.getStore().askNode = (topic, fields) => ask.call(this, topic, fields)
     return open.apply(this, values)
@@ -73,8 +78,8 @@ function instrumentConnection({ prototype }) {
 
 /** Loads a checkout of the client. @param {string} directory */
 export async function loadClient(directory) {
-  const modules = ['node', 'connection', 'crypto', 'box', 'capnp', 'schema', 'envelope']
-  const [{ Signet }, { Connection }, crypto, box, capnp, schema, envelope] = await Promise.all(
+  const modules = ['node', 'connection', 'crypto', 'box', 'capnp', 'schema', 'envelope', 'groups/version', 'groups/membership']
+  const [{ Signet }, { Connection }, crypto, box, capnp, schema, envelope, version, membership] = await Promise.all(
     modules.map((name) => import(pathToFileURL(join(directory, 'src', `${name}.js`)).href))
   )
   await crypto.ready()
@@ -87,6 +92,9 @@ export async function loadClient(directory) {
   return {
     Signet,
     readBatch,
+    signVersion: version.signVersion,
+    listedBy: membership.listedBy,
+    keyPair: crypto.keyPair,
     readingPair: crypto.readingPair,
     openBox: box.openBox,
     nameOfKey: box.nameOfKey

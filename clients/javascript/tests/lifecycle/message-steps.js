@@ -2,7 +2,6 @@
 import { File } from 'node:buffer'
 import { act, awaitGroup, pickDevice, pickOther, wake } from './actors.js'
 import { dayMs } from './calendar.js'
-import { knows } from './group-steps.js'
 import { interruptible } from './interruptions.js'
 
 /**
@@ -21,7 +20,7 @@ export const fileContentsOf = ({ text }) => `${text} `.repeat(40)
 function pickRoute(world, fits = () => true) {
   const { model, random } = world
   const group = random.chance(0.55) ? random.pick(model.livingGroups) : undefined
-  const isMember = (device) => model.membersOf(group).includes(device.person) && knows(world, device, group)
+  const isMember = (device) => model.membersOf(group).includes(device.person)
   const sender = pickDevice(world, (device) => fits(device) && (!group || isMember(device)))
   return sender && (group ? { sender, group } : { sender, recipient: pickOther(world, sender) })
 }
@@ -117,6 +116,7 @@ export async function crashWhileSending(world) {
   )
   const encoded = Buffer.from(text).toString('base64url')
   message.isQueued = sender.app.queued.some((value) => value.includes(encoded))
+  message.hasEarlyCopy = sender.app.queued.some((value) => /"(copyOf|copied)"/.test(value))
   sender.awayUntil = world.day + daysAway
 }
 

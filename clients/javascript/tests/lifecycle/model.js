@@ -5,8 +5,6 @@
  * @property {string} name
  * @property {string} permalink
  * @property {Map<Person, string>} contacts
- * @property {Set<Group>} outdatedGroups those of which retention has deleted a change before any of its devices read it
- * @property {Set<Group>} missedRemovals those of which it may have missed its own removal in that way
  * @property {Set<Message>} versionsRead the object versions that one of its devices has read
  * @property {Set<string>} titlesShown the titles of groups that one of its devices has shown
  * @property {RecoveryKey} [recoveryKey]
@@ -44,12 +42,9 @@
  * @property {string} id
  * @property {Person} owner
  * @property {Set<Person>} admins
- * @property {Set<Person>} everAdmins
  * @property {string} title the name that its members see
- * @property {number[]} changedAt when its admins or its title changed
- * @property {number} abandonedAt when an admin was erased, if a member may not have read that admin's changes
- * @property {{ person: Person, joinedAt: number, leftAt: number, erasedFor?: Person[] }[]} memberships
- *   `erasedFor` had not read the end of the membership when an admin was erased.
+ * @property {boolean} isAbandoned it has neither an admin nor a successor who can act, so it is no longer used
+ * @property {{ person: Person, joinedAt: number, leftAt: number }[]} memberships
  *
  * @typedef {object} Message
  * @property {string} text unique; also the tag of its outcome, and the name of its file
@@ -65,6 +60,7 @@
  * @property {number} outcomeAt when the sender learned the outcome
  * @property {number} [interruptedAt] when the sender crashed while sending it
  * @property {boolean} [isQueued] it was in the store after that crash
+ * @property {boolean} [hasEarlyCopy] so was its copy for the author's other devices
  */
 
 /** Every text that must stay private begins with this. */
@@ -124,8 +120,6 @@ export class Model {
       contacts: new Map(),
       versionsRead: new Set(),
       titlesShown: new Set(),
-      outdatedGroups: new Set(),
-      missedRemovals: new Set(),
       erasedAt: Infinity,
       onlineAt: -1
     }
@@ -202,7 +196,7 @@ export class Model {
   }
 
   get livingGroups() {
-    return this.groups.filter(({ abandonedAt }) => abandonedAt === Infinity)
+    return this.groups.filter(({ isAbandoned }) => !isAbandoned)
   }
 
   /** @param {Group} group */

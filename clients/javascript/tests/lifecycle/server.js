@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { get } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { freePort } from '../ports.js'
 import { dayMs } from './calendar.js'
 
 const realNow = Date.now
@@ -34,6 +35,7 @@ export class Server {
   day = 0
   url = ''
   #binary
+  #port = 0
   #directory = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'signet-lifecycle-'))
   #data = join(this.#directory, 'data')
   #environment = { ...process.env, SIGNET_HOME: join(this.#directory, 'home') }
@@ -44,10 +46,9 @@ export class Server {
     this.#binary = binary
   }
 
-  /** @param {{ read: number, unread: number } | undefined} retention */
-  async start(retention) {
-    this.#writeClock()
-    const env = {
+  /** The environment of a program that follows the simulated clock. */
+  get #simulated() {
+    return {
       ...this.#environment,
       ...Object.fromEntries(limits.map((name) => [`SIGNET_LIMITS_${name}`, '100000'])),
       LD_PRELOAD: findFaketime(),
@@ -56,25 +57,60 @@ export class Server {
       FAKETIME_DONT_RESET: '1',
       FAKETIME_TIMESTAMP_FILE: join(this.#directory, 'clock')
     }
-    const args = ['dev', '--json', '--no-echo', '--data', this.#data, '--mqtt', '0', '--ws', '0']
+  }
+
+  async #launch() {
+    const env = this.#simulated
+    const args = ['dev', '--json', '--no-echo', '--data', this.#data, '--mqtt', String(this.#port), '--ws', '0']
     this.#process = spawn(this.#binary, args, { env, stdio: ['ignore', 'pipe', 'ignore'] })
     const lines = createInterface(this.#process.stdout)
     const [line] = await Promise.race([once(lines, 'line'), once(this.#process, 'exit')])
     if (typeof line !== 'string') throw new Error(`${this.#binary} dev exited with ${line} before it was ready`)
-    this.url = JSON.parse(line).listening.find((url) => url.startsWith('mqtt:'))
+  }
+
+  /** @param {{ read: number, unread: number } | undefined} retention */
+  async start(retention) {
+    this.#port = Number(await freePort())
+    this.url = `mqtt://127.0.0.1:${this.#port}`
+    this.#writeClock()
+    await this.#launch()
     await this.#run('bot', 'deploy', join(this.#binary, '../bots/bot_room'))
     if (!retention) return
     const [read, unread] = [retention.read, retention.unread].map((ttl) => `${ttl * 24}h`)
     await this.#run('retention', 'set', '--read', read, '--unread', unread, '--yes')
   }
 
-  /** Synchronous, so that it can run when the process exits. */
-  stop() {
+  async backUp() {
+    await this.#run('backup', join(this.#directory, 'backup'), '--plaintext', '--keys-kept-elsewhere')
+  }
+
+  /** Resolves with the end of the restored log. */
+  async restore() {
+    const [old, backup] = ['old', 'backup'].map((name) => join(this.#directory, name))
+    const exited = once(this.#process, 'exit')
+    this.#kill()
+    await exited
+    renameSync(this.#data, old)
+    mkdirSync(this.#data, { mode: 0o700 })
+    renameSync(join(old, 'keys'), join(this.#data, 'keys'))
+    await this.#signet(['restore', backup, '--data', this.#data], this.#simulated)
+    for (const path of [old, backup]) rmSync(path, { recursive: true })
+    await this.#launch()
+    await this.#run('cluster', 'go-live', '--yes', '--no-takeover')
+    return this.index()
+  }
+
+  #kill() {
     this.#process?.kill('SIGKILL')
     // libfaketime deletes its shared memory only when the process exits normally.
     for (const name of ['faketime_shm', 'sem.faketime_sem']) {
       rmSync(`/dev/shm/${name}_${this.#process?.pid}`, { force: true })
     }
+  }
+
+  /** Synchronous, so that it can run when the process exits. */
+  stop() {
+    this.#kill()
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 })
   }
 
@@ -142,8 +178,8 @@ export class Server {
     return this.#signet([...args, '--data', this.#data])
   }
 
-  async #signet(args) {
-    const options = { env: this.#environment, encoding: /** @type {'buffer'} */ ('buffer'), maxBuffer: 2 ** 30 }
+  async #signet(args, env = this.#environment) {
+    const options = { env, encoding: /** @type {'buffer'} */ ('buffer'), maxBuffer: 2 ** 30 }
     return (await promisify(execFile)(this.#binary, args, options)).stdout
   }
 }

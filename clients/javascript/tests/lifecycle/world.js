@@ -3,7 +3,6 @@ import { App } from './app.js'
 import { retentionOf } from './calendar.js'
 import { Model } from './model.js'
 import { Random } from './random.js'
-import { groupsWithDeletedChanges } from './rules.js'
 import { containsPlaintext } from './secrecy.js'
 
 /**
@@ -80,20 +79,10 @@ export class World {
     if (app.client) return
     if (this.day >= device.skewUntil) app.skew = 0
     device.latestLocalDay = Math.max(device.latestLocalDay, this.day + app.skew)
-    this.#noteDeletedChanges(device.person)
     // Marks add a message for each message and reader, so only one person sends them.
     await app.open({ marks: device.person === this.model.people[0], ...options })
     device.key = app.client.device
     this.count('connections')
-  }
-
-  /** @param {import('./model.js').Person} person one that is about to connect */
-  #noteDeletedChanges(person) {
-    const isUnreadRemoval = (each) => each.person === person && person.onlineAt < each.leftAt && each.leftAt < Infinity
-    for (const group of groupsWithDeletedChanges(this.model, person, this.day)) {
-      person.outdatedGroups.add(group)
-      if (group.memberships.some(isUnreadRemoval)) person.missedRemovals.add(group)
-    }
   }
 
   /**
@@ -141,6 +130,11 @@ export class World {
     this.#endIndex = Math.max(this.#endIndex, answer.index)
     await this.activity.until(() => !app.isRunning || app.position >= answer.inbox_end)
     this.#batchesAtInboxEnd.set(app.client, batches)
+  }
+
+  /** @param {number} index the end of the restored log */
+  noteRestore(index) {
+    this.#endIndex = index
   }
 
   async closeAll() {

@@ -1,10 +1,12 @@
 import { checkContacts, checkDeviceList, checkFiles, checkGroups, checkObjects } from './account.js'
 import { available, wake } from './actors.js'
 import { days } from './calendar.js'
+import { ClusterRestore } from './cluster-restore.js'
 import { checkDelivery } from './delivery.js'
 import * as devices from './device-steps.js'
 import * as groups from './group-steps.js'
 import { interruptOtherCall } from './interruptions.js'
+import { lieAboutGroup } from './lying-node.js'
 import * as messages from './message-steps.js'
 import { KeySearch } from './secrecy.js'
 
@@ -27,6 +29,7 @@ const weightedSteps = [
   [10, groups.changeGroup],
   [8, groups.changeConcurrently],
   [2, groups.leaveGroup],
+  [5, lieAboutGroup],
   [3, interruptOtherCall],
   [4, devices.makeRecoveryKey],
   [6, devices.invite],
@@ -45,16 +48,36 @@ const weightedSteps = [
 /** The simulated year of one seed, a day at a time. */
 export class Year {
   #keySearch
+  #restore
   #isAborted = false
 
   /** @param {import('./world.js').World} world */
   constructor(world) {
     this.world = world
     this.#keySearch = new KeySearch(world)
+    this.#restore = new ClusterRestore(world)
   }
 
-  /** After a step has failed, the model no longer describes the clients, so the remaining days are skipped. */
   async runDay() {
+    const wasAborted = this.#isAborted
+    await this.#run(() => this.#live())
+    if (!wasAborted && (this.#isAborted || this.world.day === days.at(-1))) this.#keySearch.checkStores()
+  }
+
+  runAfterBackup() {
+    return this.#run(() => this.#restore.afterBackup())
+  }
+
+  /** @param {number} index the end of the restored log */
+  runAfterRestore(index) {
+    return this.#run(async () => {
+      await this.#restore.afterRestore(index)
+      for (const device of this.world.online) checkGroups(this.world, device)
+    })
+  }
+
+  /** After a step has failed, the model no longer describes the clients, so the remaining days are skipped. @param {() => Promise<void>} steps */
+  async #run(steps) {
     if (this.#isAborted) return
     const { world } = this
     let timer
@@ -62,14 +85,13 @@ export class Year {
       timer = setTimeout(() => reject(Object.assign(new Error('the step never finished'), { code: 'stuck' })), dayMsMax)
     })
     try {
-      await Promise.race([this.#live(), limit])
+      await Promise.race([steps(), limit])
     } catch (error) {
       this.#isAborted = true
       world.report('step-failed', [error.code ?? error.name], error.what ?? error.stack)
     }
     clearTimeout(timer)
     await world.closeAll()
-    if (this.#isAborted || world.day === days.at(-1)) this.#keySearch.checkStores()
   }
 
   async #live() {

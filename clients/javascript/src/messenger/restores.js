@@ -36,9 +36,13 @@ export class Restores {
     this.#update(isInboxChecked ? { count: count + 1, highestIndex: 0, lastSent: undefined } : { isInboxChecked: true })
   }
 
-  /** A new message was accepted. @param {number} index @param {Tally} before the tally when it was published */
-  noteAccepted(index, before) {
-    if (index <= before.highestIndex) this.noteRollback(before)
+  /** Call it before a batch is published. The receipt shows a restore if it has a log index that was used before. */
+  watchIndexes() {
+    const before = this.tally
+    return (/** @type {{ outcomes: { code: string, index: number }[] }} */ { outcomes }) => {
+      if (outcomes.some(({ code, index }) => code === 'accepted' && index <= before.highestIndex))
+        this.noteRollback(before)
+    }
   }
 
   /** @param {string} to @param {number} n */

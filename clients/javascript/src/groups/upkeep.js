@@ -1,0 +1,216 @@
+import { SignetError } from '../errors.js'
+import { runQuery } from '../queries.js'
+import { inParts, unique } from '../values.js'
+import { Membership, continued, listedBy } from './membership.js'
+import { keysOf } from './names.js'
+import { versionsFor } from './plan.js'
+import { successorsMax } from './version.js'
+
+/**
+ * @typedef {import('../connection.js').Connection} Connection
+ * @typedef {import('./room-requests.js').Submission} Submission
+ */
+
+const [retryMsMin, retryMsMax] = [1000, 600_000]
+
+/**
+ * Brings each room to the state that this device expects, one step at a time: it reads the record, supplies what the room lacks, makes
+ * the stored changes, and releases the waiting posts. Every step follows from the store and the record, so any of them can be repeated.
+ */
+export class Upkeep {
+  static uses = /** @type {const} */ ([
+    'attachment',
+    'changes',
+    'closed',
+    'groupPosts',
+    'messenger',
+    'oldGroups',
+    'onTheSide',
+    'posts',
+    'records',
+    'recordSync',
+    'report',
+    'roomRequests',
+    'self',
+    'state',
+    'unconfirmed'
+  ])
+
+  #parts
+  /** The groups that have work in progress or wait for a retry. @type {Map<string, { wake?: () => void, isDue: boolean }>} */
+  #running = new Map()
+
+  /** @param {import('./groups.js').GroupParts<typeof Upkeep.uses>} parts */
+  constructor(parts) {
+    this.#parts = parts
+  }
+
+  async startAll() {
+    const { attachment, changes, records, recordSync, state } = this.#parts
+    if (attachment.connection)
+      await this.#parts.onTheSide(attachment.connection, recordSync.findNewGroups(attachment.connection))
+    const unread = state.under('unread/').map(([id]) => id)
+    for (const id of unique([...records.ids, ...unread, ...changes.of().map(([, { group }]) => group)])) this.start(id)
+  }
+
+  /** Without a connection, the next one starts it. @param {string} id */
+  async start(id) {
+    const { attachment } = this.#parts
+    const running = this.#running.get(id)
+    if (running) return Object.assign(running, { isDue: true }).wake?.()
+    /** @type {{ wake?: () => void, isDue: boolean }} */
+    const run = { isDue: true }
+    this.#running.set(id, run)
+    for (let retryMs = retryMsMin, connection; run.isDue && (connection = attachment.connection);) {
+      run.isDue = false
+      const obstacle = await this.#work(connection, id).catch((error) => error)
+      if (!obstacle || this.#parts.closed) continue
+      if (!connection.isOver) this.#noteObstacle(id, obstacle, retryMs === retryMsMin)
+      await new Promise((resolve) => attachment.pause(retryMs).then((run.wake = () => resolve(null))))
+      ;[run.isDue, retryMs] = [true, Math.min(2 * retryMs, retryMsMax)]
+    }
+    this.#running.delete(id)
+  }
+
+  /** @param {string} id @param {any} cause @param {boolean} isFirst */
+  #noteObstacle(id, cause, isFirst) {
+    const { changes, groupPosts, unconfirmed } = this.#parts
+    const isMissing = ['not_found', 'not_for_here'].includes(cause.code)
+    const advice = 'Ask the operator to deploy the current room bot: signet bot deploy /usr/lib/signet/bot_room'
+    const what = 'The room bot is removed or too old, so the changes and unsends of a group wait for it'
+    const error = isMissing ? new SignetError('not_for_here', what, { group: id, cause, advice }) : cause
+    if (isMissing || error.code === 'delayed') changes.rejectCalls(id, error)
+    if (isFirst && (groupPosts.has(id) || unconfirmed.hasRefused(id) || !(isMissing || error.code === 'delayed')))
+      this.#parts.report(isMissing ? new SignetError('delayed', what, { group: id, cause, advice }) : error)
+  }
+
+  /** @param {Connection} connection @param {string} id */
+  async #work(connection, id) {
+    const { changes, records, recordSync, messenger, groupPosts, unconfirmed, posts, oldGroups } = this.#parts
+    const isUnconverted = () => !records.isWhole(id) && Boolean(oldGroups.find(id)) && records.isMember(id)
+    const isDue = () => recordSync.isUnread(id) || changes.of(id).length > 0 || unconfirmed.hasRefused(id)
+    if (!isDue() && !isUnconverted() && !this.#needsVersion(id)) return
+    await messenger.catchUp(connection)
+    for (let isFirst = true; !connection.isOver; isFirst = false) {
+      const [name, change] = changes.of(id)[0] ?? []
+      if (isFirst || recordSync.isUnread(id)) await recordSync.read(id, change?.bot)
+      await posts.release(id)
+      if (recordSync.versionsInRoom(id) !== undefined) await this.#bringBack(connection, id)
+      else if (isUnconverted()) await this.#convert(connection, id)
+      else {
+        unconfirmed.settle(id)
+        if (groupPosts.has(id)) groupPosts.flush()
+        if (name) await changes.advance(connection, name, change)
+        else if (!(await this.#mend(connection, id))) return
+      }
+    }
+  }
+
+  /** Throws if the room makes no progress. @param {string} id @param {Submission} submission @param {string} what the group waits for */
+  async #submit(id, submission, what) {
+    const { records, recordSync, roomRequests } = this.#parts
+    const progress = () => [recordSync.versionsInRoom(id), records.find(id)?.versions.at(-1)?.link].join()
+    const before = progress()
+    const refusal = await roomRequests.submit(id, String(records.botOf(id)), submission)
+    await recordSync.read(id)
+    if (progress() === before)
+      throw Object.assign(new SignetError('delayed', what, { group: id }), { isRefused: Boolean(refusal) })
+  }
+
+  /** @param {Connection} connection @param {string} id */
+  async #bringBack(connection, id) {
+    const { records, recordSync } = this.#parts
+    const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
+    const versions = record.versions.slice(recordSync.versionsInRoom(id))
+    const isRenamed = versions.some(({ name }) => name !== '')
+    const people = records
+      .peopleOf(id)
+      .members.filter((who) => isRenamed || versions.some(({ add }) => add.includes(who)))
+    await records.refresh(connection, people)
+    const keys = keysOf(
+      record,
+      people.filter((who) => !records.isErased(who))
+    )
+    const what = 'The room has lost the record of a group, which waits until an admin has been online'
+    await this.#submit(id, { versions, keys }, what).catch((error) => {
+      // The room cannot verify these versions. Their removals hold on this device, and an admin or their signer brings them back.
+      const length = recordSync.versionsInRoom(id)
+      if (!error.isRefused || !length) throw error
+      records.put(id, continued(records.find(id) ?? record, length, []))
+    })
+  }
+
+  /** Stored data: the room's list shows who has left unnoticed, but cannot add anybody. @param {Connection} connection @param {string} id */
+  async #convert(connection, id) {
+    const { attachment, changes, oldGroups, records, self } = this.#parts
+    const what = 'A group is read-only until one of its admins has opened an updated app'
+    const known = oldGroups.peopleOf(id)
+    const isAble = () => known.isInCharge(self.permalink, records.isErased)
+    await records.refresh(connection, [...known.admins, ...known.successors])
+    if (!isAble() || records.find(id)) throw new SignetError('delayed', what, { group: id })
+    const listed = await runQuery(attachment, String(records.botOf(id)), 'unconverted', { actor: `room/${id}` })
+    const inRoom = new Set(listed === 'none' ? known.members : inParts(listed, 64))
+    await records.refresh(connection, known.members)
+    const remaining = (/** @type {string[]} */ people) =>
+      people.filter((who) => inRoom.has(who) && !records.isErased(who))
+    const [members, admins, successors] = [known.members, known.admins, known.successors].map(remaining)
+    const steps = versionsFor(new Membership(), new Membership(), { members, admins, successors }, self.permalink)
+    steps[0].parts = steps.length
+    await this.#submit(id, changes.submissionOf(id, steps, members, oldGroups.nameOf(id)), what)
+  }
+
+  /** A device that this identity has removed signed the last vouched version. Those who have not read it cannot trust it. @param {string} id */
+  #needsVouching(id) {
+    const { records, self } = this.#parts
+    const { versions = [], vouched = 0 } = records.find(id) ?? {}
+    const last = versions[vouched - 1]
+    return last?.by === self.permalink && !self.identity.devices.includes(last.device)
+  }
+
+  /** The removals that a restore has lost, and that the room still lacks. @param {string} id */
+  #openRevocations(id) {
+    const { revoked = [], versions = [], isOutside } = this.#parts.records.find(id) ?? {}
+    const listed = listedBy(revoked.length > 0 && !isOutside ? versions : [])
+    return listed.added.has(this.#parts.self.permalink) ? revoked.filter((each) => listed.lacks(each)) : []
+  }
+
+  /** @param {string} id */
+  #needsVersion(id) {
+    const { records, self } = this.#parts
+    const { added, admins, successors } = records.peopleOf(id)
+    if (!records.isWhole(id) || !admins.includes(self.permalink) || !records.isMember(id))
+      return this.#openRevocations(id).some(({ lost }) => lost)
+    const lacksSuccessors = successors.length < Math.min(successorsMax, added.size - admins.length)
+    return lacksSuccessors || this.#needsVouching(id) || this.#openRevocations(id).length > 0
+  }
+
+  /** Appends a version that no call has asked for. Resolves with false if none is needed. @param {Connection} connection @param {string} id */
+  async #mend(connection, id) {
+    const { changes, records, self } = this.#parts
+    if (!this.#needsVersion(id)) return false
+    const what = 'The room has not accepted a change of a group'
+    if (records.peopleOf(id).admins.includes(self.permalink)) {
+      const submission = await changes.plan(connection, { group: id, vouches: this.#needsVouching(id) })
+      if (submission) await this.#submit(id, submission, what)
+      return Boolean(submission)
+    }
+    // The room believes any member who shows a lost version. If it does not, only this device keeps the removal until an admin repeats it.
+    const open = this.#openRevocations(id)
+    const lost = /** @type {import('./version.js').Version} */ (
+      open.findLast(({ who, lost }) => lost && who !== self.permalink)?.lost ?? open.find((each) => each.lost)?.lost
+    )
+    const repeated = open.filter((each) => each.lost?.link === lost.link)
+    const [demote, remove] = [true, false].map((kind) =>
+      repeated.filter(({ isDemotion }) => isDemotion === kind).map(({ who }) => who)
+    )
+    await this.#submit(id, { versions: changes.sign(id, [{ remove, demote }]), lost: [lost] }, what).catch((error) => {
+      if (!error.isRefused) throw error
+      const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
+      const revoked = record.revoked.map((each) =>
+        each.lost?.link === lost.link ? { ...each, lost: undefined } : each
+      )
+      records.put(id, { ...record, revoked })
+    })
+    return true
+  }
+}
