@@ -87,7 +87,7 @@ struct Room {
   said @1 :UInt64;
   sent @2 :UInt64;   # up to here all members have it
   reached @3 :Text;  # the next one has gone to all members up to this one
-  unused @4 :UInt32;
+  charter @4 :UInt32;  # Stored data: no longer used
   newest @5 :Place;
   named @6 :Text;
   secret @7 :Text;     # the key of the stamps

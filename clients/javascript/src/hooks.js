@@ -26,7 +26,7 @@
  * @property {(link: string) => boolean} expectsGone Whether the client itself has erased this message.
  * @property {() => void} gone A message was deleted before it was delivered.
  * @property {(hasChanged: boolean) => void} inboxIsReadAgain It has not changed if it was only pruned.
- * @property {(group: string) => void} knownPost The inbox still has a post that was handled before.
+ * @property {(group: string) => void} knownPost The inbox still has a message of this room that was handled before.
  * @property {(facts: Facts) => boolean} needsRestricted Whether to ask for the key of a note that is restricted to other devices.
  * @property {(facts: Facts) => void} unreadable This device will not get the key of this message.
  * @property {(who: string, device: string, status: string) => void} presence

@@ -1,6 +1,7 @@
 // Losing, replacing and restoring devices, and leaving groups, against a real node that lies where a test makes it.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { SignetError, memoryStore } from 'signet-client'
 import { Invitations } from '../src/devices/invitations.js'
 import { readSnapshot } from '../src/account/snapshot.js'
@@ -398,25 +399,14 @@ test('a device that lacks the keys still learns of changes to its groups, while 
   const [kept, left] = [await groupOf(owner, anna, ben, carl), await groupOf(owner, anna)]
   await anna.close()
   await carl.leaveGroup(kept)
-  await until(() => owner.groups[0].members.length === 3)
+  await until(() => owner.groups.find(({ id }) => id === kept).members.length === 3)
   await owner.changeGroup(kept, { remove: [ben.permalink] })
-  // Each room is an actor of its own, so the roster of the new group could overtake this removal.
-  await owner.send(kept, 'follows the removal')
-  await has(owner, 'follows the removal')
   await owner.changeGroup(left, { remove: [anna.permalink] })
   const joined = await owner.createGroup('New', [anna.permalink])
-  await owner.send(joined.id, 'follows the roster')
-  await has(owner, 'follows the roster')
   await owner.close()
   const found = await open({ recoveryKey })
-  await until(() => found.groups.some(({ id }) => id === joined.id))
-  assert.deepEqual(
-    found.groups.map(({ id, members }) => [id, members.length]),
-    [
-      [kept, 2],
-      [joined.id, 2]
-    ]
-  )
+  const sizes = () => Object.fromEntries(found.groups.map(({ id, members }) => [id, members.length]))
+  await until(() => isDeepStrictEqual(sizes(), { [kept]: 2, [joined.id]: 2 }))
 })
 
 test('an erased member is sent no further group key', async (t) => {

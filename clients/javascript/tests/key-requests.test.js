@@ -1,13 +1,12 @@
-// What the repairs after a restore must not hand out: the keys of messages (docs/protocol.md, 17.6) and forwarded posts (17.3).
+// To whom a device does not give the key of a message (docs/protocol.md, 17.6).
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { memoryStore } from 'signet-client'
 import { headOf } from '../src/box.js'
-import { hex, unbase64 } from '../src/crypto.js'
+import { hex } from '../src/crypto.js'
 import { SignetError } from '../src/errors.js'
 import { factsOf } from '../src/message.js'
-import { groupsOf, has, texts, watchDevices } from './messengers.js'
-import { Node, next, peopleAt, until } from './support.js'
+import { watchDevices } from './messengers.js'
+import { Node, peopleAt, until } from './support.js'
 
 let node
 before(async () => {
@@ -135,58 +134,3 @@ test('the records for key requests are deleted when no request can be answered a
   clock.restore()
   assert.deepEqual(counts(), [0, 0])
 })
-
-for (const hasPosted of [true, false]) {
-  test(`a forwarded post of an erased author is not shown to a member, with hasPosted ${hasPosted}`, async (t) => {
-    const { open, deviceOf } = start(t)
-    const [owner, anna, ben] = await Promise.all([open(), open(), open()])
-    const { id } = await owner.createGroup('Care', [anna.permalink, ben.permalink])
-    await until(() => anna.groups.length === 1 && ben.groups.length === 1)
-    await ben.lookup(anna.permalink)
-    if (hasPosted) await ben.send(id, 'hello').then(() => has(ben, 'hello'))
-    const skipped = t.mock.method(groupsOf(deviceOf(ben)).posts, 'take', () => {}).mock
-    await anna.send(id, 'of the erased author')
-    await owner.send(id, 'of the owner')
-    await until(() => skipped.callCount() === 2)
-    await anna.close()
-    await node.run(['member', 'erase', anna.permalink, '--data', node.path('data')])
-    for (const [{ signed, number }, { index }] of skipped.calls.map((call) => call.arguments)) {
-      const note = { what: 'post', group: id, number: Number(number), index }
-      await deviceOf(owner).sender.note(ben.permalink, note, unbase64(signed))
-    }
-    await has(ben, 'of the owner')
-    assert.equal(texts(ben).includes('of the erased author'), false)
-  })
-}
-
-for (const isOvertaken of [false, true]) {
-  test(`a forwarded post survives a crash of its reader, with isOvertaken ${isOvertaken}`, async (t) => {
-    const { open, deviceOf } = start(t)
-    const disk = memoryStore()
-    let isArmed = false
-    async function write(changes) {
-      await disk.write(changes)
-      if (isArmed && Object.keys(changes).some((key) => key.startsWith('post/')))
-        throw new Error('the battery is empty')
-    }
-    const [owner, ben] = await Promise.all([open(), open({ store: { ...disk, write } })])
-    const { id } = await owner.createGroup('Care', [ben.permalink])
-    await until(() => ben.groups.length === 1)
-    const skipped = t.mock.method(groupsOf(deviceOf(ben)).posts, 'take', () => {}).mock
-    await owner.send(id, 'forwarded')
-    await until(() => skipped.callCount() === 1)
-    const [{ signed, number }, { index }] = skipped.calls[0].arguments
-    skipped.restore()
-    if (isOvertaken) await owner.send(id, 'later').then(() => has(ben, 'later'))
-    await deviceOf(ben).state.save({})
-    isArmed = true
-    const crashed = next(ben, 'state', (state) => state === 'closed')
-    const note = { what: 'post', group: id, number: Number(number), index }
-    const forward = () => deviceOf(owner).sender.note(ben.permalink, note, unbase64(signed))
-    await Promise.all([forward(), crashed])
-    const again = await open({ store: disk })
-    await owner.send(id, 'last')
-    await has(again, 'last')
-    assert.deepEqual(texts(again), isOvertaken ? ['forwarded', 'later', 'last'] : ['forwarded', 'last'])
-  })
-}

@@ -92,6 +92,8 @@ test('a wrong date deletes no key and no message', async (t) => {
   const stores = [memoryStore(), memoryStore()]
   const [owner, member] = [await open({ store: stores[0] }), await open({ store: stores[1] })]
   const { id } = await owner.createGroup('Care', [member.permalink])
+  await owner.send(id, 'makes a key')
+  await has(member, 'makes a key')
   await owner.send(member.permalink, 'read already', { expires: Date.now() + 7 * dayMs })
   await has(member, 'read already')
   await member.close()
@@ -113,6 +115,7 @@ test('a group key stays until a newer one is in use', async (t) => {
   const store = memoryStore()
   const owner = await open({ store })
   const { id } = await owner.createGroup('Notes')
+  await owner.send(id, 'makes a key')
   await owner.close()
   const [{ secret }] = await rowsOf(store, 'groupkey/')
   const isKept = async () => (await rowsOf(store, 'groupkey/')).some((key) => key.secret === secret)
@@ -187,7 +190,7 @@ test('a history waits for its invitation, and is erased once no device can be ow
   const erasures = t.mock.method(Unsends.prototype, 'eraseLater').mock
   await open({ store })
   await until(async () => (await parts()).length === before.length / 2)
-  const erased = erasures.calls.map((call) => `owed/${call.arguments[0].link}`)
+  const erased = new Set(erasures.calls.map((call) => `owed/${call.arguments[0].link}`))
   assert.deepEqual([...erased, ...(await parts())].sort(), before.sort())
 })
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { SignetError, memoryStore } from 'signet-client'
-import { Encryption } from '../src/encryption.js'
+import { GroupKeys } from '../src/groups/group-keys.js'
 import { Readers } from '../src/readers.js'
 import { rowsOf } from './messengers.js'
 import { start } from './restores.js'
@@ -41,7 +41,7 @@ test('outcomes survive a crash', async (t) => {
       outcomes.map(({ tag, status }) => `${tag} ${status}`),
       tags.map((tag) => `${tag} accepted`)
     )
-    assert.equal(await outcomes[1].takeBack(), 'erased')
+    assert.equal(await outcomes[1].takeBack(), 'asked')
     await until(async () => (await rowsOf(store, 'outcome/')).length === 0)
   })
 
@@ -107,10 +107,10 @@ test('the refusal of a post that never reached the outbox is repeated if its lis
   const store = memoryStore()
   const [owner, member] = [await open({ store }), await open()]
   const { id } = await owner.createGroup('Care', [member.permalink])
-  const { choose } = Encryption.prototype
-  t.mock.method(Encryption.prototype, 'choose', function (draft) {
+  const { keyFor } = GroupKeys.prototype
+  t.mock.method(GroupKeys.prototype, 'keyFor', function (draft) {
     if (draft.tag === 'post') throw new SignetError('not_for_here', 'This test refuses the post')
-    return choose.call(this, draft)
+    return keyFor.call(this, draft)
   })
   t.mock.method(console, 'error', () => {})
   owner.on('outcome', ({ tag }) => assert.notEqual(tag, 'post'))

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { memoryStore } from 'signet-client'
 import { Connection } from '../src/connection.js'
 import { GroupPosts } from '../src/groups/group-posts.js'
+import { RecordSync } from '../src/groups/record-sync.js'
 import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
 import { has, texts } from './messengers.js'
@@ -141,8 +142,10 @@ test("an unsend by the author's other device finds a resent post whose original 
   await phone.close()
   await room('resume')
   await Promise.all([has(laptop, 'regretted'), has(owner, 'regretted')])
+  // Nobody notices that the room has lost the record, so the room refuses the next post.
+  t.mock.method(RecordSync.prototype, 'markAllUnread', () => {})
   await node.run(['bot', 'remove', 'room', '--yes', '--data', node.path('data')])
-  // The unsend erases the nodes' copies at once, but its note waits for the repair of the room.
+  // The unsend erases the nodes' copies at once, but its note waits for the room.
   await laptop.history(id)[0].takeBack()
   await laptop.close()
   node.deployRooms()

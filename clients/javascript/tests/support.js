@@ -67,8 +67,8 @@ export class Node {
     rmSync(this.directory, { recursive: true, force: true })
   }
 
-  deployRooms () {
-    this.signet(['bot', 'deploy', join(binary, '../bots/bot_room'), '--data', this.path('data')])
+  deployRooms (directory = join(binary, '..')) {
+    this.signet(['bot', 'deploy', join(directory, 'bots/bot_room'), '--data', this.path('data')])
   }
 
   /** Runs a signet command without holding up this process. */

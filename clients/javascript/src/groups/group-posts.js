@@ -33,6 +33,8 @@ export class GroupPosts {
   /** The names of the waiting posts that an earlier run has left. @type {Set<string>} */
   #earlier
   #inTurn = inTurn()
+  /** The groups whose posts the last flush has left waiting for their rooms. @type {string[]} */
+  blocked = []
 
   /** @param {import('./groups.js').GroupParts<typeof GroupPosts.uses>} parts */
   constructor(parts) {
@@ -136,20 +138,21 @@ export class GroupPosts {
     if (!connection) return
     const flushing = this.#inTurn(async () => {
       const drafts = state.under('wish/')
+      this.blocked = []
       const ids = [...new Set(drafts.map(([, { group }]) => group))]
       await this.refresh(connection, ids).catch((error) => {
         for (const id of ids) upkeep.start(id)
         throw error
       })
       if (connection.isOver) return // The inbox may not have been read to its end.
-      const blocked = ids.filter(
+      this.blocked = ids.filter(
         (id) => records.isMember(id) && (!records.isWhole(id) || recordSync.versionsInRoom(id) !== undefined || unconfirmed.hasRefused(id))
       )
-      for (const id of blocked) upkeep.start(id)
+      for (const id of this.blocked) upkeep.start(id)
       // Posts that the room has refused are older than the others, even if the refresh has only just queued them again.
       const refused = state.under('wish/').filter(([, { group, replaces }]) => replaces && ids.includes(group))
       for (const [name, draft] of [...refused, ...drafts]) {
-        if (!state.get(`wish/${name}`) || blocked.includes(draft.group)) continue
+        if (!state.get(`wish/${name}`) || this.blocked.includes(draft.group)) continue
         const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })

@@ -83,6 +83,11 @@ export class Membership {
     const ahead = [...this.admins, ...this.successors.slice(0, rank)]
     return this.admins.includes(who) || (rank >= 0 && ahead.every(isErased))
   }
+
+  /** Stored data: a group of 0.3.0 has no successors, so its creator can have left it to all. @param {string} who @param {(who: string) => boolean} isErased */
+  mayConvert(who, isErased) {
+    return this.isInCharge(who, isErased) || (this.added.has(who) && [...this.admins, ...this.successors].every(isErased))
+  }
 }
 
 /** What the room lists. @param {Version[]} versions */

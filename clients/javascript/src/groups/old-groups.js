@@ -42,6 +42,10 @@ export class OldGroups {
       if (isLast) changes.add({ group, leave: true })
       if (membership) state.set({ [`wish/${name}`]: null })
     }
+    // An earlier client does not recognise the present room's refusal. A post that does come back loses its row.
+    for (const id of this.ids.filter((each) => !this.#parts.records.find(each)))
+      for (const [name, row] of state.under(`unconfirmed/${id}/`))
+        state.set({ [`unconfirmed/${id}/${name}`]: { ...row, isRefused: true } })
     for (const key of state.keysUnder('')) if (obsolete.test(key)) state.set({ [key]: null })
   }
 

@@ -83,12 +83,12 @@ export class Posts {
 
   /**
    * A restored room forwards nothing to a member whom it does not list, and uses its numbers again. The only evidence is that the
-   * inbox has lost every earlier post.
+   * inbox has lost every earlier message of the room.
    */
   noteChangedInbox() {
     const { records, state, self } = this.#parts
     const isJoined = (/** @type {string} */ id) => records.isMember(id) && !id.startsWith(self.permalink)
-    this.#unseen = new Set(records.ids.filter((id) => isJoined(id) && state.keysUnder(`post/${id}/`).length > 0))
+    this.#unseen = new Set(records.ids.filter((id) => isJoined(id) && state.get(`post/${id}`) !== undefined))
   }
 
   /** @param {string} id of a group from which the inbox still has a message that was handled before */

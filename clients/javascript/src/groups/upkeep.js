@@ -1,7 +1,7 @@
 import { SignetError } from '../errors.js'
 import { runQuery } from '../queries.js'
 import { inParts, unique } from '../values.js'
-import { Membership, continued, listedBy } from './membership.js'
+import { Membership, acceptedIn, continued, listedBy } from './membership.js'
 import { keysOf } from './names.js'
 import { versionsFor } from './plan.js'
 import { successorsMax } from './version.js'
@@ -89,7 +89,7 @@ export class Upkeep {
     const { changes, records, recordSync, messenger, groupPosts, unconfirmed, posts, oldGroups } = this.#parts
     const isUnconverted = () => !records.isWhole(id) && Boolean(oldGroups.find(id)) && records.isMember(id)
     const isDue = () => recordSync.isUnread(id) || changes.of(id).length > 0 || unconfirmed.hasRefused(id)
-    if (!isDue() && !isUnconverted() && !this.#needsVersion(id)) return
+    if (!isDue() && !isUnconverted() && !this.#needsVersion(id) && !groupPosts.blocked.includes(id)) return
     await messenger.catchUp(connection)
     for (let isFirst = true; !connection.isOver; isFirst = false) {
       const [name, change] = changes.of(id)[0] ?? []
@@ -144,18 +144,22 @@ export class Upkeep {
   async #convert(connection, id) {
     const { attachment, changes, oldGroups, records, self } = this.#parts
     const what = 'A group is read-only until one of its admins has opened an updated app'
-    const known = oldGroups.peopleOf(id)
-    const isAble = () => known.isInCharge(self.permalink, records.isErased)
+    const [known, me] = [oldGroups.peopleOf(id), self.permalink]
     await records.refresh(connection, [...known.admins, ...known.successors])
-    if (!isAble() || records.find(id)) throw new SignetError('delayed', what, { group: id })
+    if (!known.mayConvert(me, records.isErased)) throw new SignetError('delayed', what, { group: id })
     const listed = await runQuery(attachment, String(records.botOf(id)), 'unconverted', { actor: `room/${id}` })
     const inRoom = new Set(listed === 'none' ? known.members : inParts(listed, 64))
     await records.refresh(connection, known.members)
     const remaining = (/** @type {string[]} */ people) =>
       people.filter((who) => inRoom.has(who) && !records.isErased(who))
     const [members, admins, successors] = [known.members, known.admins, known.successors].map(remaining)
-    const steps = versionsFor(new Membership(), new Membership(), { members, admins, successors }, self.permalink)
-    steps[0].parts = steps.length
+    if (admins.length + successors.length === 0) successors.push(me)
+    // Another device may have been lost after the first versions of a large group.
+    const begun = records.find(id)
+    const [done, accepted] = [begun?.versions ?? [], begun ? acceptedIn(begun) : new Membership()]
+    const steps = versionsFor(listedBy(done), accepted, { members, admins, successors }, me)
+    if (!begun) steps[0].parts = steps.length
+    while (done.length + steps.length < done[0]?.parts) steps.push({ vouches: true, successors })
     await this.#submit(id, changes.submissionOf(id, steps, members, oldGroups.nameOf(id)), what)
   }
 

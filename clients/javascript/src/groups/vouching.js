@@ -47,13 +47,14 @@ export class Vouching {
     )
     let accepted = listed
     for (const version of pending) {
-      const people = version.number === 1 && known ? Membership.of(known) : accepted.without(revoked)
-      const isFounder = version.number === 1 && !known && (version.by === ownerOf(id) || (isNew && version.parts > 0))
+      const { number, by, parts } = version
+      const isFounder = () =>
+        known ? Membership.of(known).mayConvert(by, records.isErased) : by === ownerOf(id) || (isNew && parts > 0)
       const isTrusted =
         version.vouches &&
-        (isFounder || people.isInCharge(version.by, records.isErased)) &&
-        (await this.#isProven(connection, version, version.number < joined || (isNew && records.isErased(version.by))))
-      if (isTrusted) [vouched, accepted] = [version.number, listed]
+        (number === 1 ? isFounder() : accepted.without(revoked).isInCharge(by, records.isErased)) &&
+        (await this.#isProven(connection, version, number < joined || (isNew && records.isErased(by))))
+      if (isTrusted) [vouched, accepted] = [number, listed]
       else if (version.vouches && accepted === listed) accepted = listed.copy()
       if (accepted !== listed) accepted.apply(version, knownPartOf(record, version))
       listed.apply(version, version)

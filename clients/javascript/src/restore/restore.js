@@ -46,7 +46,7 @@ export class Restore {
   /** The inbox still has this entry, which was handled before. @param {any} entry */
   noteKnown(entry) {
     const post = postIn(factsOf(entry))
-    if (post?.signed) this.#parts.layers.tell('knownPost', post.room)
+    if (post) this.#parts.layers.tell('knownPost', post.room)
   }
 
   /** The lane continues at the first of these numbers. @param {string} to @param {number} first @param {number} last */
