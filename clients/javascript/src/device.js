@@ -235,6 +235,7 @@ export class Device {
     this.#timer = mustRetry
       ? setTimeout(() => this.prepare(connection, Math.min(2 * retryMs, retryMsMax)), retryMs)
       : setTimeout(() => this.prepare(connection), maintenanceMs)
+    this.inbox.noteEnd(this.readers.inboxEnd)
     this.#catchUpTarget = { position: this.readers.inboxEnd, time: this.clock.times }
     this.#finishCatchUp()
     this.uploads.forgetKeys()

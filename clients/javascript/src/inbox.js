@@ -265,7 +265,10 @@ export class Inbox {
     this.#begun = entry.position
     const mark = this.#last = markOf(entry)
     if (entry.gone) {
-      if (entry.position > this.#given) this.#tellGone({ position: this.#given = entry.position, index: entry.index, link: hex(entry.link) })
+      if (entry.position > this.#readBefore) {
+        this.#given = Math.max(entry.position, this.#given + 1)
+        this.#tellGone({ position: this.#given, index: entry.index, link: hex(entry.link) })
+      }
       this.#lanes.passGone()
       return this.#finish(mark)
     }
@@ -316,11 +319,22 @@ export class Inbox {
   #readAgain (hasChanged = true) {
     ++this.#reading
     this.#timesBehind = 0
+    const readBefore = Math.max(this.#readBefore, this.#begun ?? 0)
     this.#begun = this.#handled = this.#start
     this.#last = undefined
     this.#lanes.begin()
-    this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null })
+    this.#state.set({ inbox: this.#start, start: this.#start, given: this.#given, gone: 0, last: null, readBefore })
     this.#tellReadAgain(hasChanged)
+  }
+
+  /** While the inbox is read again, what is gone up to this position may have been handled, and is not reported. */
+  get #readBefore () {
+    return this.#state.get('readBefore') ?? 0
+  }
+
+  /** The inbox ends here now. A restore can have shortened it, so the later positions are new. */
+  noteEnd (position) {
+    if (position < this.#readBefore) this.#state.set({ readBefore: position })
   }
 
   /** acknowledgeMax() has risen. */

@@ -63,7 +63,7 @@ async function open (store = memoryStore(), second = device, { end = Infinity } 
     for (const payload of payloads) inbox.take(payload)
     for (let i = 0; i < 20; ++i) await settled()
   }
-  return { did, connect, take, detach: () => inbox.detach(), stop: () => inbox.stop(0) }
+  return { did, connect, take, inbox, detach: () => inbox.detach(), stop: () => inbox.stop(0) }
 }
 
 test('messages are handled in order, then acknowledged; what comes again is passed over', async () => {
@@ -227,6 +227,19 @@ test('an inbox that is read again gets past what has gone since', async () => {
   await connect()
   await take(gone(made[0], 1), gone(made[1], 2), deliver(made.slice(2), 3))
   assert.deepEqual([did.handled, did.asked.at(-1)], [[1, 2, 3, 4], 'ack 4'])
+})
+
+test('after a restore, a new message that is gone is reported, although its position was used before', async () => {
+  const { did, take, connect, inbox } = await open()
+  const before = lane(3)
+  await take(deliver(before, 1))
+  await connect()
+  const after = lane(4, self, before.slice(0, 1), 6)
+  await take(deliver([after[1]], 3))
+  await connect()
+  inbox.noteEnd(1)
+  await take(gone(before[0], 1), gone(after[1], 2), deliver([after[2]], 3), gone(after[3], 4))
+  assert.deepEqual([did.handled, did.positions], [[1, 2, 3, 'gone', 3, 'gone'], [1, 2, 3, 5]])
 })
 
 for (const [kept, read, timeMs] of [[2, 5, 6], [2, 5, 4], [10, 600, 6]]) {

@@ -90,9 +90,9 @@ for (const when of ['before', 'while', 'after']) {
     const idle = t.mock.method(Upkeep.prototype, 'start', () => {}).mock
     const sent = await anna.send(id, 'regretted')
     await until(isRefused)
-    if (when === 'before') await sent.takeBack()
+    let unsend = when === 'before' ? sent.takeBack() : undefined
+    if (unsend) await until(async () => (await rowsOf(annaStore, 'unconfirmed/')).every(({ draft }) => !draft))
     const { postAgain } = GroupPosts.prototype
-    let unsend
     t.mock.method(GroupPosts.prototype, 'postAgain', function (draft) {
       postAgain.call(this, draft)
       if (when === 'while') unsend ??= sent.takeBack()

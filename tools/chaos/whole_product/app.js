@@ -17,7 +17,7 @@ async function contentsOf(file) {
 
 async function open({ options }) {
   const client = (me = await Signet.open({ ...options, timeoutMs: 0 }))
-  /** The links of posts that have waited for their key or their roster. */
+  /** The links of posts that have waited for their key or their version. */
   const late = new Set(me.missing.map(({ link }) => link))
   const report = (event) => me === client && emit(event)
   me.on('error', ({ code, message }) => report({ event: 'error', code, message }))

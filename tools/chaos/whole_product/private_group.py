@@ -18,7 +18,7 @@ VISITOR_LEAVES_DURING = ("remove_room", "kill", "redeploy")
 
 
 def may_be_refused(env: Environment, post: Message) -> bool:
-    """A room that has lost its members refuses a post, and the author's device sends it again after the repair."""
+    """A room that has lost the record refuses a post, and the author's device sends it again once the record is back."""
     return env.operation == "remove_room" and post.token not in env.state.get("forwarded_posts", ())
 
 
@@ -75,7 +75,7 @@ class Messenger(App):
         message = self.env.model.messages[event["text"]]
         if message.token in self.inherited:
             return
-        # A post that the room has refused is sent again, and one that was sent during the repair can overtake it.
+        # A post that the room has refused is sent again, and one that was sent meanwhile can overtake it.
         is_unordered = event["isLate"] or may_be_refused(self.env, message)
         self.env.model.deliver(self.name, message.token, is_unordered)
 
@@ -281,7 +281,7 @@ class PrivateGroup:
         self.may_change = False
         self.connect(self.phone)
         if self.env.operation == "restore":
-            # The owner repairs the room when it connects, and publishes the identities of the members when it posts.
+            # The owner brings the record back when it connects, and publishes the identities of the members when it posts.
             unsure = self.members()
             self.env.until(
                 "all are connected",

@@ -26,7 +26,7 @@ def check_deleted_unsend_is_repeated(env: Environment, group: PrivateGroup, rng:
     """The unsend waits at the paused bot when that is removed, and its device posts nothing afterwards."""
     env.counts["deleted unsends"] += 1
     group.resume()
-    author = group.anna  # not the owner, whose repair of the room is a post
+    author = group.anna
     group.set_marks(author, False)  # marks are posts too
     post = group.post_to_unsend(author)
     env.command("bot", "pause", "room")
@@ -38,7 +38,7 @@ def check_deleted_unsend_is_repeated(env: Environment, group: PrivateGroup, rng:
 
 
 def afterwards(env: Environment, rng: random.Random) -> None:
-    """The owner of a private group repairs its room, but the members of the public room have to join again."""
+    """A member brings the record of a private group back, but the members of the public room have to join again."""
     if "groups" in env.state:
         check_deleted_unsend_is_repeated(env, env.state["groups"], rng)
     for message in env.model.all():

@@ -1,0 +1,73 @@
+// The groups in the stores of earlier releases are converted, wherever the client stops. upgrade.test.js runs the earlier clients too.
+import assert from 'node:assert/strict'
+import { copyFileSync, readFileSync } from 'node:fs'
+import { after, before, test } from 'node:test'
+import { Signet, memoryStore } from 'signet-client'
+import { fileStore } from '../src/file-store.js'
+import { has, rowsOf, texts } from './messengers.js'
+import { Node, peopleAt, until } from './support.js'
+
+const fixture = (name) => new URL(`stores/${name}`, import.meta.url)
+const expected = JSON.parse(readFileSync(fixture('expected.json'), 'utf8'))
+
+const ofCluster = /^(trust|since|reading|readers|inbox|last|lane|answered|account|restores|many|seen|links)\b/
+
+let node, bot
+before(async () => {
+  node = await Node.start()
+  node.deployRooms()
+  const store = memoryStore()
+  const me = await Signet.open({ url: node.ws, store, messenger: true })
+  await me.createGroup('Shows the permalink of the room bot')
+  await me.close()
+  ;[{ bot }] = await rowsOf(store, 'record/')
+})
+after(() => node.end())
+
+/** The store of a release, as if it were from this test's cluster. That cluster knows none of the other members. */
+async function storeOf(release) {
+  copyFileSync(fixture(`${release}.store`), node.path(release))
+  const file = fileStore(node.path(release))
+  const rows = await file.load()
+  await file.close()
+  const oldBot = JSON.parse(rows[`group/${expected[release].groups[0].id}`]).bot
+  const kept = Object.entries(rows).filter(([key]) => !ofCluster.test(key))
+  const store = memoryStore()
+  await store.write(JSON.parse(JSON.stringify(Object.fromEntries(kept)).replaceAll(oldBot, bot)))
+  return store
+}
+
+/** The store fails once it has this kind of row. */
+const failingAt = (store, isLast) => ({
+  ...store,
+  async write(changes) {
+    await store.write(changes)
+    if (Object.entries(changes).some(isLast)) throw new Error('the battery is empty')
+  }
+})
+
+const crashes = [([key, text]) => key.startsWith('out/') && text?.includes('"Change"'), ([key]) => key.startsWith('record/')]
+
+for (const release of ['0.3.0', '0.4.0']) {
+  test(`the group of ${release} keeps its name and its posts in a conversion that is interrupted twice`, async (t) => {
+    const open = peopleAt(t, node, { messenger: true, marks: false })
+    const friend = await open()
+    const store = await storeOf(release)
+    for (const isLast of crashes) {
+      const { promise: hasFailed, resolve } = Promise.withResolvers()
+      const noteError = ({ code }) => code === 'store_failed' && resolve()
+      open({ store: failingAt(store, isLast) }).then((stopping) => stopping.on('error', noteError), noteError)
+      await hasFailed
+    }
+    const me = (await open({ store })).on('error', () => {})
+    const [{ id, name }] = expected[release].groups
+    const posts = expected[release].history.filter(({ chat }) => chat === id).map(({ text }) => text)
+    await me.changeGroup(id, { add: [friend.permalink] })
+    await until(() => friend.groups.length === 1)
+    await friend.send(id, 'converted')
+    await has(me, 'converted')
+    await has(me, 'queued') // It was waiting in the store.
+    assert.deepEqual(texts(me, id).sort(), [...posts, 'queued', 'converted'].sort())
+    assert.deepEqual([friend.groups[0].name, friend.groups[0].admins], [name, [me.permalink]])
+  })
+}
