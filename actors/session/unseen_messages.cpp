@@ -1,9 +1,9 @@
 #include "actors/session/unseen_messages.hpp"
 
 #include "storage/retention/redaction_plan.hpp"
+#include "storage/retention/restores.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/read.hpp"
-#include "storage/retention/restores.hpp"
 
 namespace signet {
 namespace {

@@ -21,7 +21,6 @@ constexpr std::size_t versions_per_page = 64;
 constexpr std::size_t groups_per_page = 500;
 constexpr std::size_t reply_bytes_max = 48'000;
 constexpr std::size_t sealed_characters_max = 2'000;
-constexpr std::size_t unconverted_rows_per_turn = 500;
 /// For so long, a room without a record believes the first member who brings one.
 constexpr std::chrono::hours rebuilding_time{1};
 
@@ -89,7 +88,8 @@ public:
     if (!seats_.contains(*who) || !seats_.contains(c_.user()) || change_.getNamed() != state().asReader().getNamed())
       return;
     const auto keys = c_.table<SealedKey>("keys");
-    if (const auto known = is_admin() ? std::nullopt : keys.find(*who); known && known->getNamed() == change_.getNamed())
+    if (const auto known = is_admin() ? std::nullopt : keys.find(*who);
+        known && known->getNamed() == change_.getNamed())
       return;
     auto row = keys.put(*who, *who);
     row.setNamed(change_.getNamed());
@@ -135,20 +135,19 @@ private:
   }
 
   void begin(Version::Reader version) {
-    const bool is_unconverted = !c_.table<Member>("members").all(1).empty();
     const bool is_brought_back = version.getStamp().size() > 0;
     // An empty room cannot know who has succeeded the creator, and outsiders cannot guess its name.
-    const bool is_unverifiable = !is_unconverted && (is_brought_back || version.getParts() > 0);
+    const bool is_unverifiable = !has_unconverted_ && (is_brought_back || version.getParts() > 0);
     require(c_, is_unverifiable || may_convert(c_), "That change is for an admin.");
     require(c_, is_brought_back || person(version.getBy()) == c_.user(), "A version must name its sender.");
-    state().setSecret(std::format("{:016x}{:016x}{:016x}{:016x}", c_.random()(), c_.random()(), c_.random()(),
-                                  c_.random()()));
+    state().setSecret(
+        std::format("{:016x}{:016x}{:016x}{:016x}", c_.random()(), c_.random()(), c_.random()(), c_.random()()));
     if (is_brought_back) {
       state().setRebuilder(c_.user().hex());
       state().setRebuiltMs(c_.now().time_since_epoch().count());
     }
-    if (is_unconverted)
-      c_.remind("converted", c_.now());
+    for (const auto& [who, manager] : c_.table<Manager>("managers").all())
+      c_.table<Manager>("managers").erase(who);
   }
 
   bool is_stamped(Version::Reader version, const std::string& link) {
@@ -210,6 +209,13 @@ private:
     row.setVersion(given.version);
   }
 
+  void add(const permalink& who, std::uint32_t number) {
+    if (seats_.emplace(who, number).second)
+      c_.table<Seat>("seats").put(who, who).setVersion(number);
+    if (has_unconverted_)
+      c_.table<Member>("members").erase(who);
+  }
+
   void remove(const permalink& who, std::uint32_t number) {
     if (seats_.erase(who) == 0)
       return;
@@ -230,8 +236,7 @@ private:
     if (!version.getVouches())
       return;
     for (const auto who : version.getAdd())
-      if (seats_.emplace(person(who), number).second)
-        c_.table<Seat>("seats").put(person(who), person(who)).setVersion(number);
+      add(person(who), number);
     for (const auto& [who, held] : auto{roles_})
       if (held.rank > 0)
         drop_role(who);
@@ -279,6 +284,8 @@ private:
   /// Who is told of this request.
   std::set<permalink> concerned_;
   bool has_appended_ = false;
+  /// Stored data: an earlier release of this bot has listed members whom no version has added yet.
+  bool has_unconverted_ = !c_.table<Member>("members").all(1).empty();
 };
 
 /// A former member reads up to the version that has removed them.
@@ -394,27 +401,18 @@ void update_listing(context& c, Listing::Reader listing) {
 
 void show_listing(context& c) {
   std::string page = "groups";
-  for (const auto& [key, seat] : c.table<Seat>("groups").range({c.user(), std::string{c.text()} + "!"}, {c.user(), "~"}, groups_per_page))
+  for (const auto& [key, seat] :
+       c.table<Seat>("groups").range({c.user(), std::string{c.text()} + "!"}, {c.user(), "~"}, groups_per_page))
     page += " " + key.text(1);
   c.reply(page);
 }
 
 void show_unconverted_members(context& c) {
   std::string members;
-  if (is_group(c) && c.table<Member>("members").find(c.user()))
+  if (is_group(c) && (c.table<Member>("members").find(c.user()) || c.table<Seat>("seats").find(c.user())))
     for (const auto& [who, member] : c.table<Member>("members").all(members_max))
       members += who.text();
   c.reply(members.empty() ? "none" : members);
-}
-
-void delete_unconverted_members(context& c) {
-  for (const auto& [who, manager] : c.table<Manager>("managers").all())
-    c.table<Manager>("managers").erase(who);
-  const auto page = c.table<Member>("members").all(unconverted_rows_per_turn);
-  for (const auto& [who, member] : page)
-    c.table<Member>("members").erase(who);
-  if (page.size() == unconverted_rows_per_turn)
-    c.remind("converted", c.now());
 }
 
 } // namespace room

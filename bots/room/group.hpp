@@ -26,10 +26,7 @@ void update_listing(signet::bots::context& c, Listing::Reader listing);
 /// Replies with the word "groups", and then with a page of the user's groups after the one in the query's text.
 void show_listing(signet::bots::context& c);
 
-/// Stored data: replies with the members of a group that has no record yet, for the client that converts it.
+/// Stored data: replies with the members whom an earlier release has listed, and whom no version has added yet.
 void show_unconverted_members(signet::bots::context& c);
-
-/// Stored data: deletes one page of those members after the conversion.
-void delete_unconverted_members(signet::bots::context& c);
 
 } // namespace room

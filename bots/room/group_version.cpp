@@ -50,12 +50,11 @@ bool is_well_formed(Version::Reader version) {
 }
 
 std::string link_of(std::string_view group, Version::Reader version) {
-  const auto text =
-      std::format("signet/v1/group-version{}{},{},{},{},{},{},{},{},{},{},{},{},{}", '\0', group, version.getNumber(),
-                  view(version.getPrevious()), view(version.getBy()), view(version.getDevice()),
-                  joined(version.getRemove()), joined(version.getDemote()), version.getVouches(),
-                  joined(version.getAdd()), joined(version.getPromote()), joined(version.getSuccessors()),
-                  view(version.getName()), version.getParts());
+  const auto text = std::format("signet/v1/group-version{}{},{},{},{},{},{},{},{},{},{},{},{},{}", '\0', group,
+                                version.getNumber(), view(version.getPrevious()), view(version.getBy()),
+                                view(version.getDevice()), joined(version.getRemove()), joined(version.getDemote()),
+                                version.getVouches(), joined(version.getAdd()), joined(version.getPromote()),
+                                joined(version.getSuccessors()), view(version.getName()), version.getParts());
   return hash_in_hex(text, {});
 }
 

@@ -130,7 +130,6 @@ SIGNET_BOT(room) {
   auto& each = actor_kind("room");
   each.on_dead_letter(skip);
   each.on_timer("send", [](context& c) { send_on(c); });
-  each.on_timer("converted", delete_unconverted_members);
   each.open_to_clients("record");
   each.on_query("record", show_record);
   each.open_to_clients("unconverted");

@@ -111,7 +111,7 @@ private:
   } pause_;
 
   std::vector<answer> answers_;
-  bool needs_commit_ = false;             // a packet waits for these answers
+  bool needs_commit_ = false; // a packet waits for these answers
   /// The settled messages that the receiver has yet to save, each with the commit that must be durable before that.
   std::map<message_id, std::uint64_t> to_save_;
   std::set<message_id> saving_; // by the running step

@@ -305,3 +305,22 @@ test('a post stays readable after the erasure of the member who has made its key
   await has(returned, 'from Ann')
   assert.deepEqual(returned.missing, [])
 })
+
+test('posts and changes that are stored offline take effect in the order of their calls', async (t) => {
+  const { open, agree, id, ann, bob, cat, dan } = await startGroup(t)
+  await ann.close()
+  const offline = await open(ann.store, { url: await silentUrl(t), timeoutMs: 0 })
+  const calls = Promise.allSettled([
+    offline.send(id, 'before'),
+    offline.changeGroup(id, { add: links(dan), remove: links(cat) }),
+    offline.send(id, 'after')
+  ])
+  await until(async () => (await rowsOf(ann.store, 'wish/')).length === 2)
+  await offline.close()
+  await calls
+  const returned = await open(ann.store)
+  await Promise.all([has(bob, 'after'), has(dan, 'after')])
+  assert.deepEqual([texts(bob).slice(-2), texts(dan), dan.missing], [['before', 'after'], ['after'], []])
+  await agree([returned, bob, dan], [returned])
+  assert.ok(cat.missing.length <= 1, 'only the post before the removal was forwarded')
+})

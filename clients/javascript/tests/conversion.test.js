@@ -46,7 +46,10 @@ const failingAt = (store, isLast) => ({
   }
 })
 
-const crashes = [([key, text]) => key.startsWith('out/') && text?.includes('"Change"'), ([key]) => key.startsWith('record/')]
+const crashes = [
+  ([key, text]) => key.startsWith('out/') && text?.includes('"Change"'),
+  ([key]) => key.startsWith('record/')
+]
 
 for (const release of ['0.3.0', '0.4.0']) {
   test(`the group of ${release} keeps its name and its posts in a conversion that is interrupted twice`, async (t) => {

@@ -8,8 +8,11 @@ import { test } from 'node:test'
 const source = join(import.meta.dirname, '../src')
 const layers = ['core', 'messenger', 'groups', 'entry']
 const entryFiles = /^(tabs\/.*|client|node|browser|browser-core|(browser|file)-(store|index)|upper-layers)\.js$/
-const layerOf = (file) => (entryFiles.test(file) ? 'entry' : (layers.find((name) => file.startsWith(`${name}/`)) ?? 'core'))
-const files = new Map(globSync('**/*.js', { cwd: source }).map((file) => [file, readFileSync(join(source, file), 'utf8')]))
+const layerOf = (file) =>
+  entryFiles.test(file) ? 'entry' : (layers.find((name) => file.startsWith(`${name}/`)) ?? 'core')
+const files = new Map(
+  globSync('**/*.js', { cwd: source }).map((file) => [file, readFileSync(join(source, file), 'utf8')])
+)
 const isAbove = (one, other) => layers.indexOf(one) > layers.indexOf(other)
 
 test('no module imports a higher layer', () => {
@@ -29,7 +32,8 @@ test('no part uses a part of a higher layer', () => {
     ['groups', 'groups']
   ])
   for (const layer of ['messenger', 'groups'])
-    for (const [, name] of files.get(`${layer}/${layer}.js`).matchAll(/this\.(\w+) = parts\.create/g)) owners.set(name, layer)
+    for (const [, name] of files.get(`${layer}/${layer}.js`).matchAll(/this\.(\w+) = parts\.create/g))
+      owners.set(name, layer)
   assert.deepEqual([owners.get('history'), owners.get('records')], ['messenger', 'groups'])
   const upwards = [...files].flatMap(([file, text]) =>
     [...(/static uses = [^[]*\[([^\]]*)\]/.exec(text)?.[1] ?? '').matchAll(/'(\w+)'/g)]

@@ -175,7 +175,8 @@ test('a history waits for its invitation, and is erased once no device can be ow
   const store = memoryStore()
   const [phone, friend] = [await open({ store, marks: false }), await open({ marks: false })]
   await phone.send(friend.permalink, 'lasting')
-  for (const days of [10, 50]) await phone.send(friend.permalink, `for ${days} days`, { expires: Date.now() + days * dayMs })
+  for (const days of [10, 50])
+    await phone.send(friend.permalink, `for ${days} days`, { expires: Date.now() + days * dayMs })
   const identity = await phone.addDevice({ expiresInMs: 60 * dayMs })
   await phone.addDevice({ expiresInMs: 20 * dayMs })
   await phone.catchUp()

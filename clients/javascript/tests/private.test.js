@@ -217,7 +217,10 @@ test('an unsend does not report `erased` if the recipient has been connected, ev
   const again = await open({ store })
   again.on('message', ({ type, replyTo }) => requests.push([type, replyTo]))
   await until(() => requests.length === 2)
-  assert.deepEqual(requests, sent.map(({ link }) => ['signet.erase', link]))
+  assert.deepEqual(
+    requests,
+    sent.map(({ link }) => ['signet.erase', link])
+  )
 })
 
 test('messages are taken back and vanish, on all devices', async (t) => {

@@ -64,7 +64,9 @@ test("an erasure deletes a person's rows from the record, and their unread chang
   await ann.changeGroup(id, { add: links(dan), remove: links(bob), name: 'Crew' })
   await ann.close()
   const rowsAbout = async ({ permalink }) => {
-    const tables = ['seats', 'roles', 'keys'].map((table) => operate('actor', 'state', 'room', `room/${id}`, '--table', table))
+    const tables = ['seats', 'roles', 'keys'].map((table) =>
+      operate('actor', 'state', 'room', `room/${id}`, '--table', table)
+    )
     return (await Promise.all(tables)).map((text) => text.replaceAll(id, '').includes(permalink))
   }
   assert.deepEqual(await rowsAbout(ann), [true, true, true])
@@ -135,13 +137,18 @@ test('the room accepts only authorised versions, and no request of the earlier p
     [bob, sign(bob, removal), [versions()[1]]],
     [bob, sign(bob, removal), [sign(bob, removal, versions()[2])]]
   ]
-  for (const [me, ...request] of unauthorised) assert.equal(await submit(me, ...request), 'That change is for an admin.')
+  for (const [me, ...request] of unauthorised)
+    assert.equal(await submit(me, ...request), 'That change is for an admin.')
   assert.equal(await submit(ann, sign(ann, { add: links(dan) })), 'A version is malformed.')
   assert.equal(await submit(ann, { ...sign(ann, removal, versions()[2]), number: 5 }), 'Another version came first.')
 
   const { roomRequests, records } = groupsOf(deviceOf(ann))
   const refusals = t.mock.method(roomRequests, 'noteRefusal').mock
-  for (const [type, fields] of Object.entries({ Say: { text: 'old', under: 1 }, Admit: { add: links(dan) }, Leave: {} }))
+  for (const [type, fields] of Object.entries({
+    Say: { text: 'old', under: 1 },
+    Admit: { add: links(dan) },
+    Leave: {}
+  }))
     await ann.send(records.botOf(id), JSON.stringify({ room: id, ...fields }), { type, privacy: 'off' })
   await until(() => refusals.callCount() === 3)
   for (const call of refusals.calls) assert.match(call.arguments[1], /Update the app/)
@@ -221,7 +228,9 @@ for (const how of ['is still an admin', 'has left']) {
     await ann.close()
     await laptop.removeDevice(ann.device)
     const returned = await open(cat.store)
-    await until(() => viewOf(returned).members.includes(dan.permalink) && viewOf(returned).admins.includes(bob.permalink))
+    await until(
+      () => viewOf(returned).members.includes(dan.permalink) && viewOf(returned).admins.includes(bob.permalink)
+    )
     await returned.send(id, 'welcome')
     await has(dan, 'welcome')
     assert.ok(!texts(laptop).includes('welcome') || how !== 'has left')

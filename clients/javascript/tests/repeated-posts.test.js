@@ -34,7 +34,10 @@ async function restoreAfterPosts(t, posts) {
   // The room refuses the resent posts, and the author's app is restarted before it has brought the record back.
   const idle = t.mock.method(Upkeep.prototype, 'start', () => {}).mock
   const early = await open('author')
-  await until(async () => (await rowsOf(stores.author, 'unconfirmed/')).filter(({ isRefused }) => isRefused).length === posts.length)
+  await until(
+    async () =>
+      (await rowsOf(stores.author, 'unconfirmed/')).filter(({ isRefused }) => isRefused).length === posts.length
+  )
   assert.deepEqual(texts(early), posts)
   await early.close()
   idle.restore()

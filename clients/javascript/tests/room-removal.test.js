@@ -155,7 +155,9 @@ test('changes and a leave are kept while the room bot is removed, and take effec
   node.deployRooms()
   await anna.send(id, 'brings the record back')
   const members = [owner, anna, cat].map(({ permalink }) => permalink).sort()
-  await until(() => [owner, anna, cat].every(({ groups: [group] }) => group?.name === 'Crew' && group.members.join() === members.join()))
+  await until(() =>
+    [owner, anna, cat].every(({ groups: [group] }) => group?.name === 'Crew' && group.members.join() === members.join())
+  )
   await anna.send(id, 'among three')
   await Promise.all([has(owner, 'among three'), has(cat, 'among three'), ben.catchUp()])
   assert.ok(!texts(ben).includes('among three'))

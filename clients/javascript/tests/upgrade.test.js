@@ -2,6 +2,7 @@
 // previous release in SIGNET_PREVIOUS. conversion.test.js is the short form.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { OldGroups } from '../src/groups/old-groups.js'
 import { Sender } from '../src/sender.js'
 import { links } from './admins-support.js'
 import { has, rowsOf, texts } from './messengers.js'
@@ -48,7 +49,11 @@ for (const release of Object.keys(releases)) {
     for (const me of [bob, cat]) {
       await Promise.all([has(me, 'refused'), has(me, 'waiting')])
       assert.deepEqual(texts(me, id).sort(), ['ann', 'bob', 'cat', 'dan', 'refused', 'unread', 'waiting'])
-      assert.deepEqual(viewOf(me), { name: 'Crew', members: links(bob, cat).sort(), admins: hasAdmin ? links(bob) : [] })
+      assert.deepEqual(viewOf(me), {
+        name: 'Crew',
+        members: links(bob, cat).sort(),
+        admins: hasAdmin ? links(bob) : []
+      })
     }
     assert.deepEqual([ann.groups, dan.groups], [[], []])
     await (hasAdmin ? bob : cat).changeGroup(id, { add: links(dan) })
@@ -120,4 +125,45 @@ test('the successor converts a large group whose admin is erased, although its c
   }
   // The erasure has deleted the note with the first key, for which the last member had to ask.
   assert.deepEqual(codesOf(errors.filter(({ code }) => code !== 'delayed')), ['unreadable'])
+})
+
+for (const when of ['before', 'after']) {
+  test(`a leave that the room has refused from an old app takes effect if the app is updated ${when} the conversion`, async (t) => {
+    const { node, openOld, update } = await start(t, '0.4.0')
+    const [admin, leaver] = await Promise.all([openOld(), openOld()])
+    const { id } = await admin.createGroup('Team', links(leaver))
+    await until(() => leaver.groups.length === 1)
+    await admin.close()
+    node.deployRooms()
+    await leaver.on('error', () => {}).leaveGroup(id)
+    await leaver.close()
+    const early = when === 'before' && (await update(leaver))
+    const updated = await update(admin)
+    await updated.send(id, 'converted')
+    const gone = early || (await update(leaver))
+    await until(() => updated.groups[0].members.length === 1)
+    assert.deepEqual(gone.groups, [])
+  })
+}
+
+test('a member whom the converting admin does not know is added by an admin who does', async (t) => {
+  const { node, openOld, update } = await start(t, '0.4.0')
+  const [ann, stale, late] = await Promise.all([openOld(), openOld(), openOld()])
+  const { id } = await ann.createGroup('Team', links(stale))
+  await ann.changeGroup(id, { promote: links(stale) })
+  await until(() => stale.groups[0]?.admins.length === 2)
+  await stale.close()
+  await ann.changeGroup(id, { add: links(late) })
+  await until(() => late.groups.length === 1)
+  await Promise.all([ann.close(), late.close()])
+  node.deployRooms()
+  // As if retention had deleted that change.
+  const { mock } = t.mock.method(OldGroups.prototype, 'take', () => {})
+  const converter = await update(stale)
+  await converter.send(id, 'converted')
+  mock.restore()
+  assert.equal(converter.groups[0].members.length, 2)
+  const [member] = await Promise.all([update(late), update(ann)])
+  await member.send(id, 'still here')
+  await has(converter, 'still here')
 })

@@ -1,3 +1,4 @@
+import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { sortable } from '../values.js'
 import { Membership, acceptedIn, listedBy } from './membership.js'
@@ -11,8 +12,8 @@ import { signVersion, successorsMax } from './version.js'
  * @typedef {import('./plan.js').Change} Change
  *
  * `bot`: it creates the group. `wasOffline`: its removals and its name count even if the rest fails. `attempt`: the link of the last
- * version that was signed for it.
- * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, attempt?: string }} Pending
+ * version that was signed for it. `key`: by which later posts wait for it.
+ * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, attempt?: string, key?: string }} Pending
  */
 
 const waitForPostsMsMax = 10_000
@@ -71,7 +72,7 @@ export class Changes {
   make(change) {
     /** @type {PromiseWithResolvers<void>} */
     const waiter = Promise.withResolvers()
-    this.#waiters.set(this.add(change), waiter)
+    this.#waiters.set(this.add({ ...change, key: hex(random(8)) }), waiter)
     return waiter.promise
   }
 
@@ -133,7 +134,7 @@ export class Changes {
     const newest = () => records.find(id)?.versions.at(-1)?.link
     try {
       if (records.find(id)?.versions.some(({ link }) => link === attempt)) return this.#finish(name)
-      if (change.leave || remove?.length) await this.#waitForPosts(change)
+      if (change.leave || change.add?.length || remove?.length) await this.#waitForPosts(change)
       const plannedAt = newest()
       const submission = await this.plan(connection, change)
       if (!state.get(`change/${name}`) || plannedAt !== newest()) return
@@ -156,12 +157,12 @@ export class Changes {
     }
   }
 
-  /** A removal would hide an unsend, and a leave would make earlier posts fail. The wait is limited, because they need the room. @param {Pending} change */
-  async #waitForPosts({ group, leave }) {
+  /** A removal would hide an unsend, and the other changes must follow earlier posts. The wait is limited, because those need the room. @param {Pending} change */
+  async #waitForPosts({ group }) {
     const { attachment, backlog, groupPosts, unsends } = this.#parts
     const until = performance.now() + waitForPostsMsMax
     while (
-      (unsends.hasPendingIn(group) || (leave && groupPosts.has(group))) &&
+      (unsends.hasPendingIn(group) || groupPosts.hasSendable(group)) &&
       performance.now() < until &&
       !this.#parts.closed
     ) {

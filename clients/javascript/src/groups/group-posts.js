@@ -12,6 +12,7 @@ const postBytesMax = 5300
 export class GroupPosts {
   static uses = /** @type {const} */ ([
     'attachment',
+    'changes',
     'closed',
     'messenger',
     'onTheSide',
@@ -60,6 +61,16 @@ export class GroupPosts {
     return this.waiting.some(({ draft }) => draft.group === id)
   }
 
+  /** Whether the members must first be changed by an earlier call. @param {{ group?: string, after?: string }} draft */
+  #followsChange({ group, after }) {
+    return Boolean(after) && this.#parts.changes.of(group).some(([, { key }]) => key === after)
+  }
+
+  /** @param {string} id */
+  hasSendable(id) {
+    return this.waiting.some(({ draft }) => draft.group === id && !this.#followsChange(draft))
+  }
+
   /** @param {import('../message.js').Draft} draft @param {boolean} [isOfEarlierRun] @returns {Promise<any>} */
   post(draft, isOfEarlierRun) {
     if (this.#parts.closed) throw this.#parts.closed
@@ -72,7 +83,9 @@ export class GroupPosts {
     const outcome = new Promise((resolve, reject) => this.#waiters.set(name, { resolve, reject }))
     mayBeUnawaited(outcome)
     if (isOfEarlierRun) this.#earlier.add(name)
-    this.#parts.state.set({ [`wish/${name}`]: draft })
+    const earlier = draft.isQuiet ? [] : this.#parts.changes.of(draft.group)
+    const after = earlier.findLast(([, { add, remove }]) => add?.length || remove?.length)?.[1].key
+    this.#parts.state.set({ [`wish/${name}`]: { ...draft, after } })
     this.flush()
     return outcome
   }
@@ -146,13 +159,15 @@ export class GroupPosts {
       })
       if (connection.isOver) return // The inbox may not have been read to its end.
       this.blocked = ids.filter(
-        (id) => records.isMember(id) && (!records.isWhole(id) || recordSync.versionsInRoom(id) !== undefined || unconfirmed.hasRefused(id))
+        (id) =>
+          records.isMember(id) &&
+          (!records.isWhole(id) || recordSync.versionsInRoom(id) !== undefined || unconfirmed.hasRefused(id))
       )
       for (const id of this.blocked) upkeep.start(id)
       // Posts that the room has refused are older than the others, even if the refresh has only just queued them again.
       const refused = state.under('wish/').filter(([, { group, replaces }]) => replaces && ids.includes(group))
       for (const [name, draft] of [...refused, ...drafts]) {
-        if (!state.get(`wish/${name}`) || this.blocked.includes(draft.group)) continue
+        if (!state.get(`wish/${name}`) || this.blocked.includes(draft.group) || this.#followsChange(draft)) continue
         const waiter = this.#waiters.get(name)
         this.#waiters.delete(name)
         state.set({ [`wish/${name}`]: null })

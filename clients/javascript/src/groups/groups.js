@@ -6,6 +6,7 @@ import { SignetError } from '../errors.js'
 import { directNoteIn } from '../repeatable-notes.js'
 import { attempt, isGroupId, isHexId, mayBeUnawaited, permalinkOf, readLine, textOf, unique, wrong } from '../values.js'
 import { Changes, notAuthorizedError } from './changes.js'
+import { Conversion } from './conversion.js'
 import { GroupKeys } from './group-keys.js'
 import { GroupPosts } from './group-posts.js'
 import { isGroupName, nameBytesMax } from './names.js'
@@ -20,7 +21,7 @@ import { Vouching } from './vouching.js'
 
 /**
  * @typedef {import('../message.js').Facts} Facts
- * @typedef {'changes' | 'groupKeys' | 'groupPosts' | 'oldGroups' | 'posts' | 'recordSync' | 'records' | 'roomRequests' | 'unconfirmed' |
+ * @typedef {'changes' | 'conversion' | 'groupKeys' | 'groupPosts' | 'oldGroups' | 'posts' | 'recordSync' | 'records' | 'roomRequests' | 'unconfirmed' |
  *   'upkeep' | 'vouching'} GroupPart
  * @typedef {import('../messenger/messenger.js').UpToMessenger & Pick<Groups, GroupPart>} UpToGroups
  */
@@ -66,6 +67,7 @@ export class Groups {
     this.recordSync = parts.create(RecordSync)
     this.roomRequests = parts.create(RoomRequests)
     this.changes = parts.create(Changes)
+    this.conversion = parts.create(Conversion)
     this.upkeep = parts.create(Upkeep)
     this.groupKeys = parts.create(GroupKeys)
     this.groupPosts = parts.create(GroupPosts)
@@ -107,7 +109,7 @@ export class Groups {
   /** @param {string} group @param {import('./plan.js').Change} asked */
   async change(group, asked) {
     const { self, attachment } = this.#parts
-    if (typeof group !== 'string' || !asked) throw wrong('Pass the id of a group, and the change')
+    if (!isGroupId(group) || !asked) throw wrong('Pass the id of a group, and the change')
     const fields = Object.keys(asked)
     if (fields.length > 0 && !fields.some((field) => changeFields.includes(field)))
       throw wrong(`A change of a group has ${changeFields.join(', ')}, not ${fields[0]}`)
@@ -116,12 +118,13 @@ export class Groups {
     const wasOffline = attachment.connection?.isOver !== false
     const mayBeInCharge = !wasOffline || this.records.peopleOf(group).isInCharge(self.permalink, this.records.isErased)
     if (!this.records.botOf(group) || !mayBeInCharge) throw notAuthorizedError(group)
-    if (remove.includes(self.permalink)) throw wrong('An admin cannot remove themselves, but can call leaveGroup()')
+    if (remove.includes(self.permalink)) throw wrong('To leave a group, call leaveGroup()')
     await this.#make({ group, add, remove, promote, demote, name: asked.name, wasOffline })
   }
 
   /** @param {string} group */
   async leave(group) {
+    if (typeof group !== 'string') throw wrong('Pass the id of a group')
     this.records.requireMember(group)
     await this.#make({ group, leave: true })
   }
@@ -158,7 +161,7 @@ export class Groups {
 
   /** @type {import('../hooks.js').Hooks} */
   hooks = {
-    load: () => this.oldGroups.migrate(),
+    load: () => this.conversion.migrate(),
     begin: (connection) => {
       const { state } = this.#parts
       if (state.get('restoredMs') !== state.get('recordsRestoredMs')) {

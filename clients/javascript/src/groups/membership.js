@@ -86,7 +86,9 @@ export class Membership {
 
   /** Stored data: a group of 0.3.0 has no successors, so its creator can have left it to all. @param {string} who @param {(who: string) => boolean} isErased */
   mayConvert(who, isErased) {
-    return this.isInCharge(who, isErased) || (this.added.has(who) && [...this.admins, ...this.successors].every(isErased))
+    return (
+      this.isInCharge(who, isErased) || (this.added.has(who) && [...this.admins, ...this.successors].every(isErased))
+    )
   }
 }
 
@@ -134,7 +136,10 @@ export function continued(record, after, others) {
         .map((who) => ({ who, after, isDemotion: last.added.has(who), lost }))
     )
   const { members, admins, successors } = acceptedIn(record)
-  const lostLinks = [...(record.lostLinks ?? []), ...(record.vouched > after ? [record.versions[record.vouched - 1].link] : [])]
+  const lostLinks = [
+    ...(record.lostLinks ?? []),
+    ...(record.vouched > after ? [record.versions[record.vouched - 1].link] : [])
+  ]
   const known = after === 0 && record.vouched > 0 ? { members, admins, successors } : record.known
   return {
     ...record,

@@ -11,42 +11,19 @@ import { ownerOf } from './version.js'
  * @typedef {import('../message.js').Facts} Facts
  */
 
-const isIn = (count = 0) => count % 2 === 1
+export const isIn = (count = 0) => count % 2 === 1
 const entriesIn = (/** @type {Uint8Array} */ bytes) =>
   inParts(bytes, 36).map((entry) => /** @type {const} */ ([hex(entry.subarray(0, 32)), numberOf(entry.subarray(32))]))
-/** What the repairs of the earlier protocol had stored. */
-const obsolete =
-  /^(doubt|unverified|refusedCharter|earlyCharters|missedCharter|unprovenChange|leftLate|late|former|droppedChange|unsentRemovals|unannounced|proposal|removing|post\/gap)\/|^(isIntroduced|post\/skipped)$/
 
 /** Durable: `group/ID`, the roster; `charter/ID`, the admins and a later name. They stay after the conversion, for the posts before it. */
 export class OldGroups {
-  static uses = /** @type {const} */ (['account', 'changes', 'emit', 'records', 'self', 'state'])
+  static uses = /** @type {const} */ (['account', 'emit', 'records', 'self', 'state'])
 
   #parts
 
   /** @param {import('./groups.js').GroupParts<typeof OldGroups.uses>} parts */
   constructor(parts) {
     this.#parts = parts
-  }
-
-  /** Turns the unfinished changes into those of the record, in one write. */
-  migrate() {
-    const { state, changes } = this.#parts
-    for (const [group, counts] of state.under('unannounced/')) {
-      const [add, remove] = [true, false].map((kind) => Object.keys(counts).filter((who) => isIn(counts[who]) === kind))
-      changes.add({ group, add, remove, wasOffline: true })
-    }
-    for (const [, { group, add, remove, promote, demote, name }] of state.under('proposal/'))
-      changes.add({ group, add, remove, promote, demote, name, wasOffline: true })
-    for (const [name, { group, membership, isLast }] of state.under('wish/')) {
-      if (isLast) changes.add({ group, leave: true })
-      if (membership) state.set({ [`wish/${name}`]: null })
-    }
-    // An earlier client does not recognise the present room's refusal. A post that does come back loses its row.
-    for (const id of this.ids.filter((each) => !this.#parts.records.find(each)))
-      for (const [name, row] of state.under(`unconfirmed/${id}/`))
-        state.set({ [`unconfirmed/${id}/${name}`]: { ...row, isRefused: true } })
-    for (const key of state.keysUnder('')) if (obsolete.test(key)) state.set({ [key]: null })
   }
 
   get ids() {

@@ -1,3 +1,4 @@
+import { SignetError } from '../errors.js'
 import { draftOf } from '../message.js'
 import { sealNameKey } from './names.js'
 import { forRoom, peoplePerRequest } from './version.js'
@@ -104,5 +105,16 @@ export class RoomRequests {
       readAtMs *= 2
       await recordSync.read(id, bot)
     }
+  }
+
+  /** Throws if the room makes no progress. @param {string} id @param {Submission} submission @param {string} what the group waits for */
+  async submitOrDelay(id, submission, what) {
+    const { records, recordSync } = this.#parts
+    const progress = () => [recordSync.versionsInRoom(id), records.find(id)?.versions.at(-1)?.link].join()
+    const before = progress()
+    const refusal = await this.submit(id, String(records.botOf(id)), submission)
+    await recordSync.read(id)
+    if (progress() === before)
+      throw Object.assign(new SignetError('delayed', what, { group: id }), { isRefused: Boolean(refusal) })
   }
 }

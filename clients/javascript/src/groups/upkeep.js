@@ -1,15 +1,10 @@
 import { SignetError } from '../errors.js'
-import { runQuery } from '../queries.js'
-import { inParts, unique } from '../values.js'
-import { Membership, acceptedIn, continued, listedBy } from './membership.js'
+import { unique } from '../values.js'
+import { continued, listedBy } from './membership.js'
 import { keysOf } from './names.js'
-import { versionsFor } from './plan.js'
 import { successorsMax } from './version.js'
 
-/**
- * @typedef {import('../connection.js').Connection} Connection
- * @typedef {import('./room-requests.js').Submission} Submission
- */
+/** @typedef {import('../connection.js').Connection} Connection */
 
 const [retryMsMin, retryMsMax] = [1000, 600_000]
 
@@ -22,9 +17,9 @@ export class Upkeep {
     'attachment',
     'changes',
     'closed',
+    'conversion',
     'groupPosts',
     'messenger',
-    'oldGroups',
     'onTheSide',
     'posts',
     'records',
@@ -61,42 +56,43 @@ export class Upkeep {
     /** @type {{ wake?: () => void, isDue: boolean }} */
     const run = { isDue: true }
     this.#running.set(id, run)
-    for (let retryMs = retryMsMin, connection; run.isDue && (connection = attachment.connection);) {
+    for (let retryMs = retryMsMin, isReported = false, connection; run.isDue && (connection = attachment.connection);) {
       run.isDue = false
       const obstacle = await this.#work(connection, id).catch((error) => error)
       if (!obstacle || this.#parts.closed) continue
-      if (!connection.isOver) this.#noteObstacle(id, obstacle, retryMs === retryMsMin)
+      if (!connection.isOver) isReported = this.#noteObstacle(id, obstacle, isReported)
       await new Promise((resolve) => attachment.pause(retryMs).then((run.wake = () => resolve(null))))
       ;[run.isDue, retryMs] = [true, Math.min(2 * retryMs, retryMsMax)]
     }
     this.#running.delete(id)
   }
 
-  /** @param {string} id @param {any} cause @param {boolean} isFirst */
-  #noteObstacle(id, cause, isFirst) {
+  /** Returns whether the application knows of it by now. @param {string} id @param {any} cause @param {boolean} isReported */
+  #noteObstacle(id, cause, isReported) {
     const { changes, groupPosts, unconfirmed } = this.#parts
     const isMissing = ['not_found', 'not_for_here'].includes(cause.code)
     const advice = 'Ask the operator to deploy the current room bot: signet bot deploy /usr/lib/signet/bot_room'
     const what = 'The room bot is removed or too old, so the changes and unsends of a group wait for it'
     const error = isMissing ? new SignetError('not_for_here', what, { group: id, cause, advice }) : cause
     if (isMissing || error.code === 'delayed') changes.rejectCalls(id, error)
-    if (isFirst && (groupPosts.has(id) || unconfirmed.hasRefused(id) || !(isMissing || error.code === 'delayed')))
+    const isNoticeable = groupPosts.has(id) || unconfirmed.hasRefused(id) || !(isMissing || error.code === 'delayed')
+    if (isNoticeable && !isReported)
       this.#parts.report(isMissing ? new SignetError('delayed', what, { group: id, cause, advice }) : error)
+    return isNoticeable || isReported
   }
 
   /** @param {Connection} connection @param {string} id */
   async #work(connection, id) {
-    const { changes, records, recordSync, messenger, groupPosts, unconfirmed, posts, oldGroups } = this.#parts
-    const isUnconverted = () => !records.isWhole(id) && Boolean(oldGroups.find(id)) && records.isMember(id)
+    const { changes, conversion, recordSync, messenger, groupPosts, unconfirmed, posts } = this.#parts
     const isDue = () => recordSync.isUnread(id) || changes.of(id).length > 0 || unconfirmed.hasRefused(id)
-    if (!isDue() && !isUnconverted() && !this.#needsVersion(id) && !groupPosts.blocked.includes(id)) return
+    if (!isDue() && !conversion.isDue(id) && !this.#needsVersion(id) && !groupPosts.blocked.includes(id)) return
     await messenger.catchUp(connection)
     for (let isFirst = true; !connection.isOver; isFirst = false) {
       const [name, change] = changes.of(id)[0] ?? []
       if (isFirst || recordSync.isUnread(id)) await recordSync.read(id, change?.bot)
       await posts.release(id)
       if (recordSync.versionsInRoom(id) !== undefined) await this.#bringBack(connection, id)
-      else if (isUnconverted()) await this.#convert(connection, id)
+      else if (conversion.isDue(id)) await conversion.advance(connection, id)
       else {
         unconfirmed.settle(id)
         if (groupPosts.has(id)) groupPosts.flush()
@@ -104,17 +100,6 @@ export class Upkeep {
         else if (!(await this.#mend(connection, id))) return
       }
     }
-  }
-
-  /** Throws if the room makes no progress. @param {string} id @param {Submission} submission @param {string} what the group waits for */
-  async #submit(id, submission, what) {
-    const { records, recordSync, roomRequests } = this.#parts
-    const progress = () => [recordSync.versionsInRoom(id), records.find(id)?.versions.at(-1)?.link].join()
-    const before = progress()
-    const refusal = await roomRequests.submit(id, String(records.botOf(id)), submission)
-    await recordSync.read(id)
-    if (progress() === before)
-      throw Object.assign(new SignetError('delayed', what, { group: id }), { isRefused: Boolean(refusal) })
   }
 
   /** @param {Connection} connection @param {string} id */
@@ -132,35 +117,12 @@ export class Upkeep {
       people.filter((who) => !records.isErased(who))
     )
     const what = 'The room has lost the record of a group, which waits until an admin has been online'
-    await this.#submit(id, { versions, keys }, what).catch((error) => {
+    await this.#parts.roomRequests.submitOrDelay(id, { versions, keys }, what).catch((error) => {
       // The room cannot verify these versions. Their removals hold on this device, and an admin or their signer brings them back.
       const length = recordSync.versionsInRoom(id)
       if (!error.isRefused || !length) throw error
       records.put(id, continued(records.find(id) ?? record, length, []))
     })
-  }
-
-  /** Stored data: the room's list shows who has left unnoticed, but cannot add anybody. @param {Connection} connection @param {string} id */
-  async #convert(connection, id) {
-    const { attachment, changes, oldGroups, records, self } = this.#parts
-    const what = 'A group is read-only until one of its admins has opened an updated app'
-    const [known, me] = [oldGroups.peopleOf(id), self.permalink]
-    await records.refresh(connection, [...known.admins, ...known.successors])
-    if (!known.mayConvert(me, records.isErased)) throw new SignetError('delayed', what, { group: id })
-    const listed = await runQuery(attachment, String(records.botOf(id)), 'unconverted', { actor: `room/${id}` })
-    const inRoom = new Set(listed === 'none' ? known.members : inParts(listed, 64))
-    await records.refresh(connection, known.members)
-    const remaining = (/** @type {string[]} */ people) =>
-      people.filter((who) => inRoom.has(who) && !records.isErased(who))
-    const [members, admins, successors] = [known.members, known.admins, known.successors].map(remaining)
-    if (admins.length + successors.length === 0) successors.push(me)
-    // Another device may have been lost after the first versions of a large group.
-    const begun = records.find(id)
-    const [done, accepted] = [begun?.versions ?? [], begun ? acceptedIn(begun) : new Membership()]
-    const steps = versionsFor(listedBy(done), accepted, { members, admins, successors }, me)
-    if (!begun) steps[0].parts = steps.length
-    while (done.length + steps.length < done[0]?.parts) steps.push({ vouches: true, successors })
-    await this.#submit(id, changes.submissionOf(id, steps, members, oldGroups.nameOf(id)), what)
   }
 
   /** A device that this identity has removed signed the last vouched version. Those who have not read it cannot trust it. @param {string} id */
@@ -195,7 +157,7 @@ export class Upkeep {
     const what = 'The room has not accepted a change of a group'
     if (records.peopleOf(id).admins.includes(self.permalink)) {
       const submission = await changes.plan(connection, { group: id, vouches: this.#needsVouching(id) })
-      if (submission) await this.#submit(id, submission, what)
+      if (submission) await this.#parts.roomRequests.submitOrDelay(id, submission, what)
       return Boolean(submission)
     }
     // The room believes any member who shows a lost version. If it does not, only this device keeps the removal until an admin repeats it.
@@ -207,14 +169,16 @@ export class Upkeep {
     const [demote, remove] = [true, false].map((kind) =>
       repeated.filter(({ isDemotion }) => isDemotion === kind).map(({ who }) => who)
     )
-    await this.#submit(id, { versions: changes.sign(id, [{ remove, demote }]), lost: [lost] }, what).catch((error) => {
-      if (!error.isRefused) throw error
-      const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
-      const revoked = record.revoked.map((each) =>
-        each.lost?.link === lost.link ? { ...each, lost: undefined } : each
-      )
-      records.put(id, { ...record, revoked })
-    })
+    await this.#parts.roomRequests
+      .submitOrDelay(id, { versions: changes.sign(id, [{ remove, demote }]), lost: [lost] }, what)
+      .catch((error) => {
+        if (!error.isRefused) throw error
+        const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
+        const revoked = record.revoked.map((each) =>
+          each.lost?.link === lost.link ? { ...each, lost: undefined } : each
+        )
+        records.put(id, { ...record, revoked })
+      })
     return true
   }
 }

@@ -82,7 +82,12 @@ export class Vouching {
   #hasLeft({ versions }) {
     const { permalink, identity } = this.#parts.self
     const last = /** @type {Version} */ (versions.at(-1))
-    return last.remove.includes(permalink) && last.by === permalink && identity.devices.includes(last.device) && isSigned(last)
+    return (
+      last.remove.includes(permalink) &&
+      last.by === permalink &&
+      identity.devices.includes(last.device) &&
+      isSigned(last)
+    )
   }
 
   /** A removed device may have been stolen, so its removal must name the version. @param {Connection} connection @param {Version} version @param {boolean} isEarly */

@@ -37,7 +37,8 @@ function differenceIn(model, { name, person, app }, group) {
   const hasAdmins = members.every((each) => shown.admins.includes(each.permalink) === group.admins.has(each))
   if (!hasAdmins) return ['admins-differ', `${name} has other admins in ${group.name}`]
   // The room keeps the key of a title for the devices of that time. A later one gets it from them, or with the next post.
-  const mayLackKey = !person.titlesShown.has(group.title) && model.devicesOf(person).some(({ origin }) => origin !== 'first')
+  const mayLackKey =
+    !person.titlesShown.has(group.title) && model.devicesOf(person).some(({ origin }) => origin !== 'first')
   if (shown.name !== group.title && !mayLackKey) return ['title-differs', `${name} has another title in ${group.name}`]
   return undefined
 }

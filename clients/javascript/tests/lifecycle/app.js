@@ -139,7 +139,9 @@ export class App {
     const { id, versions } = this.falseRecord ?? {}
     if (name !== 'record' || actor !== `room/${id}`) return undefined
     const { number, link } = versions.at(-1)
-    return { text: JSON.stringify({ newest: { number, link }, readable: number, versions: versions.slice(Number(text)) }) }
+    return {
+      text: JSON.stringify({ newest: { number, link }, readable: number, versions: versions.slice(Number(text)) })
+    }
   }
 
   /** @param {string | undefined} topic @param {any[]} parts */

@@ -38,7 +38,10 @@ export class ClusterRestore {
       record(world, group, change)
       this.#lost.push(change)
     }
-    await wake(world, available(world).filter((each) => !hasQueue(each) && random.chance(0.3)))
+    await wake(
+      world,
+      available(world).filter((each) => !hasQueue(each) && random.chance(0.3))
+    )
     this.#witnesses = world.online
   }
 
@@ -50,7 +53,10 @@ export class ClusterRestore {
     for (const step of model.steps) step.endIndex = Math.min(step.endIndex, index)
     world.noteRestore(index)
     if (!group) return
-    const stale = pickDevice(world, (each) => this.#admins.has(each.person) && !this.#witnesses.includes(each) && !hasQueue(each))
+    const stale = pickDevice(
+      world,
+      (each) => this.#admins.has(each.person) && !this.#witnesses.includes(each) && !hasQueue(each)
+    )
     const rival = stale && random.chance(0.8) ? await this.#fork(stale) : undefined
     // One member is enough to bring the record back.
     await wake(world, [random.pick(this.#witnesses)].filter(Boolean))
@@ -80,14 +86,27 @@ export class ClusterRestore {
     const world = this.#world
     const { model } = world
     const group = this.#group
-    const view = world.online.map(({ app }) => app.use((client) => viewOf(client, group))).find(Boolean) ?? { members: [], admins: [] }
-    const lasting = this.#lost.filter(({ person }, i) => !this.#lost.slice(i + 1).some((later) => later.person === person))
-    const isQuarrel = !group.admins.has(device.person) || this.#admins.has(rival.person) || this.#lost.some(({ kind }) => kind === 'promote')
+    const view = world.online.map(({ app }) => app.use((client) => viewOf(client, group))).find(Boolean) ?? {
+      members: [],
+      admins: []
+    }
+    const lasting = this.#lost.filter(
+      ({ person }, i) => !this.#lost.slice(i + 1).some((later) => later.person === person)
+    )
+    const isQuarrel =
+      !group.admins.has(device.person) ||
+      this.#admins.has(rival.person) ||
+      this.#lost.some(({ kind }) => kind === 'promote')
     for (const change of [...lasting, rival]) {
       const isWithdrawal = change.kind === 'remove' || (change.kind === 'demote' && change.person !== rival.person)
-      const isContested = isQuarrel || (change === rival ? this.#lost : [rival]).some(({ person }) => person === change.person)
+      const isContested =
+        isQuarrel || (change === rival ? this.#lost : [rival]).some(({ person }) => person === change.person)
       if (!holds(view, change) && view.name !== undefined && (isWithdrawal || !isContested))
-        world.report(isWithdrawal ? 'removal-undone' : 'change-lost', ['restore'], `${describe(change)} in ${group.name}`)
+        world.report(
+          isWithdrawal ? 'removal-undone' : 'change-lost',
+          ['restore'],
+          `${describe(change)} in ${group.name}`
+        )
     }
     for (const person of model.livingPeople) {
       record(world, group, { kind: view.members.includes(person.permalink) ? 'add' : 'remove', person })

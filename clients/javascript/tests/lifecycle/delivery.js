@@ -113,8 +113,7 @@ function checkPresent(world, device, message, shown) {
   if (device.held.has(message)) return
   world.count('deliveries')
   if (!mayRead(model, device, message)) report('shown-to-outsider', 'without being entitled to it')
-  if (!isByMember(model, message))
-    report('post-by-outsider', 'although its author had been removed')
+  if (!isByMember(model, message)) report('post-by-outsider', 'although its author had been removed')
   if (shown.from !== message.sender.person.permalink || !shown.private)
     report('wrong-attribution', 'with wrong details')
   const isListed = device.app.use((client) => client.missing).some(({ link }) => link === shown.link)

@@ -78,7 +78,17 @@ function instrumentConnection({ prototype }) {
 
 /** Loads a checkout of the client. @param {string} directory */
 export async function loadClient(directory) {
-  const modules = ['node', 'connection', 'crypto', 'box', 'capnp', 'schema', 'envelope', 'groups/version', 'groups/membership']
+  const modules = [
+    'node',
+    'connection',
+    'crypto',
+    'box',
+    'capnp',
+    'schema',
+    'envelope',
+    'groups/version',
+    'groups/membership'
+  ]
   const [{ Signet }, { Connection }, crypto, box, capnp, schema, envelope, version, membership] = await Promise.all(
     modules.map((name) => import(pathToFileURL(join(directory, 'src', `${name}.js`)).href))
   )

@@ -28,18 +28,28 @@ function liesFor(world, group, victim, versions) {
   const { length } = versions
   const grant = outsider && { vouches: true, add: [outsider.permalink], promote: [outsider.permalink] }
   const lies = [{ name: 'withholds the newest version', length: Math.max(joined, length - 1) }]
-  for (const device of model.devices.filter(({ app, person }) => app.stored.has('identity') && person.erasedAt === Infinity)) {
+  for (const device of model.devices.filter(
+    ({ app, person }) => app.stored.has('identity') && person.erasedAt === Infinity
+  )) {
     const { person, state } = device
     const signer = signerOf(world, device)
     const isAdminAfter = (count) => library.listedBy(versions.slice(0, count)).admins.includes(person.permalink)
     const term = versions.findLast(({ number }) => number >= joined && isAdminAfter(number))?.number
     const isAdmin = group.admins.has(person)
-    if (grant && !isAdmin) lies.push({ name: `adds by ${device.name}, who is no admin`, length, signer, contents: grant })
-    if (grant && !isAdmin && term) lies.push({ name: `forks by the former admin ${device.name}`, length: term, signer, contents: grant })
-    if (grant && isAdmin && state === 'removed') lies.push({ name: `adds by the removed ${device.name}`, length, signer, contents: grant })
+    if (grant && !isAdmin)
+      lies.push({ name: `adds by ${device.name}, who is no admin`, length, signer, contents: grant })
+    if (grant && !isAdmin && term)
+      lies.push({ name: `forks by the former admin ${device.name}`, length: term, signer, contents: grant })
+    if (grant && isAdmin && state === 'removed')
+      lies.push({ name: `adds by the removed ${device.name}`, length, signer, contents: grant })
     if (other && person === outsider) {
       const impostor = { ...signer, permalink: [...group.admins][0].permalink }
-      lies.push({ name: `removes ${other.name} in the name of an admin`, length, signer: impostor, contents: { remove: [other.permalink] } })
+      lies.push({
+        name: `removes ${other.name} in the name of an admin`,
+        length,
+        signer: impostor,
+        contents: { remove: [other.permalink] }
+      })
     }
   }
   return lies
