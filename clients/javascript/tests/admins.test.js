@@ -48,7 +48,7 @@ test('concurrent changes by two admins converge', async (t) => {
 
 for (const other of ['promote', 'add']) {
   test(`a promotion holds although another device of the only admin calls ${other} at the same time`, async (t) => {
-    const { open, agree, concurrently, viewOf, id, ann, bob, cat, dan } = await startGroup(t)
+    const { open, agree, concurrently, viewOf, ann, bob, cat, dan } = await startGroup(t)
     const laptop = await open(undefined, { identity: await ann.addDevice() })
     await until(() => viewOf(laptop))
     const change = other === 'promote' ? { promote: links(cat) } : { add: links(dan) }

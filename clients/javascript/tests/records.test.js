@@ -84,7 +84,7 @@ test("an erasure deletes a person's rows from the record, and their unread chang
 })
 
 test('any member brings a record back after a restore, and the room forwards to the members that it lists', async (t) => {
-  const { open, agree, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
+  const { open, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
   await dan.close()
   backUp()
   await ann.changeGroup(id, { add: links(dan), remove: links(cat), name: 'Crew' })

@@ -9,7 +9,7 @@ import { Unconfirmed } from '../src/groups/unconfirmed.js'
 import { Prover } from '../src/prover.js'
 import { ReadingKeys } from '../src/reading-keys.js'
 import { Sender } from '../src/sender.js'
-import { has, rowsOf, texts, watchDevices } from './messengers.js'
+import { has, rowsOf, texts } from './messengers.js'
 import { closeWhenProved, replaceRoomBot, silentUrl, start } from './restores.js'
 import { backupOf, next, until } from './support.js'
 

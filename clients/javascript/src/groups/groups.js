@@ -55,8 +55,7 @@ export class Groups {
   ])
 
   #parts
-  /** @type {Promise<void> | undefined} */
-  #checking
+  #isChecking = false
 
   /** @param {GroupParts<typeof Groups.uses>} parts */
   constructor(parts) {
@@ -165,7 +164,8 @@ export class Groups {
     begin: (connection) => {
       const { state } = this.#parts
       if (state.get('restoredMs') !== state.get('recordsRestoredMs')) {
-        state.set({ recordsRestoredMs: state.get('restoredMs') })
+        state.set({ recordsRestoredMs: state.get('restoredMs') ?? null })
+        this.records.limitPositions()
         this.recordSync.markAllUnread()
       }
       this.upkeep.startAll()
@@ -190,10 +190,12 @@ export class Groups {
     gone: () => {
       // Retention deletes many messages at once, so one check follows all that the inbox holds now.
       this.recordSync.markAllUnread()
-      this.#checking ??= mayBeUnawaited(
+      if (this.#isChecking) return
+      this.#isChecking = true
+      mayBeUnawaited(
         this.#parts.messenger
           .readInbox()
-          .finally(() => (this.#checking = undefined))
+          .finally(() => (this.#isChecking = false))
           .then(() => this.upkeep.startAll())
       )
     },
@@ -201,8 +203,7 @@ export class Groups {
     inboxIsReadAgain: (hasChanged) => {
       this.groupKeys.retire()
       if (!hasChanged) return
-      this.records.forgetPositions()
-      this.recordSync.markAllUnread()
+      this.#parts.state.set({ recordsRestoredMs: -1 }) // The next connection shows where the inbox ends.
       this.posts.noteChangedInbox()
     },
     knownPost: (id) => this.posts.noteKnown(id),

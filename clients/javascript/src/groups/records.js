@@ -154,9 +154,10 @@ export class Records {
     })
   }
 
-  /** A restored cluster gives the positions of the inbox to other messages. */
-  forgetPositions() {
-    for (const [id, record] of this.#parts.state.under('record/'))
-      this.put(id, { ...record, versions: record.versions.map((/** @type {object} */ each) => ({ ...each, seen: 0 })) })
+  /** A restored cluster gives the positions after the present end of the inbox to other messages. */
+  limitPositions() {
+    const { readers, state } = this.#parts
+    const limited = (/** @type {{ seen: number }} */ each) => ({ ...each, seen: Math.min(each.seen, readers.inboxEnd) })
+    for (const [id, record] of state.under('record/')) this.put(id, { ...record, versions: record.versions.map(limited) })
   }
 }
