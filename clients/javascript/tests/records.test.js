@@ -83,6 +83,21 @@ test("an erasure deletes a person's rows from the record, and their unread chang
   assert.deepEqual(await rowsAbout(ann), [false, false, false])
 })
 
+test('a member who cannot verify a promotion by an erased admin accepts it once the new admin has connected', async (t) => {
+  const { open, agree, operate, viewOf, id, ann, bob, cat } = await startGroup(t)
+  await bob.close()
+  const unknown = await open(undefined, { identity: await ann.addDevice() })
+  await until(() => viewOf(unknown))
+  await unknown.changeGroup(id, { promote: links(cat) })
+  await until(() => viewOf(cat).admins.length === 2)
+  await Promise.all([ann, unknown, cat].map((each) => each.close()))
+  await operate('member', 'erase', ann.permalink)
+  const [member, admin] = [await open(bob.store), await open(cat.store)]
+  await until(() => viewOf(member).admins.join() === cat.permalink)
+  await admin.changeGroup(id, { remove: links(ann) })
+  await agree([member, admin], [admin])
+})
+
 test('any member brings a record back after a restore, and the room forwards to the members that it lists', async (t) => {
   const { open, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
   await dan.close()

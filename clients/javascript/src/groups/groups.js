@@ -177,11 +177,13 @@ export class Groups {
       this.unconfirmed.dropExpired()
       this.upkeep.startAll()
       if (time) this.groupKeys.forget(time)
-      // A successor learns in this way that the last admin was erased. A failed request is repeated on the next connection.
+      // Admins and successors learn in this way that an admin was erased. A failed request is repeated on the next connection.
       const { attachment, self } = this.#parts
-      const admins = this.all.flatMap((group) => (group.successors.includes(self.permalink) ? group.admins : []))
-      if (admins.length > 0 && attachment.connection)
-        mayBeUnawaited(this.records.refresh(attachment.connection, admins).then(() => this.#parts.emit('change')))
+      const hasRole = (/** @type {string[]} */ people) => people.includes(self.permalink)
+      const admins = this.all.flatMap((group) => (hasRole([...group.admins, ...group.successors]) ? group.admins : []))
+      if (admins.every((who) => who === self.permalink) || !attachment.connection) return
+      const refreshed = this.records.refresh(attachment.connection, admins)
+      mayBeUnawaited(refreshed.then(() => this.#parts.emit('change')).then(() => this.upkeep.startAll()))
     },
     end: (error) => {
       this.groupPosts.end(error)

@@ -84,6 +84,11 @@ export class Membership {
     return this.admins.includes(who) || (rank >= 0 && ahead.every(isErased))
   }
 
+  /** The order of the successors gives no protection here, because a node can claim any erasure. @param {string} who @param {(who: string) => boolean} isErased */
+  mayVouch(who, isErased) {
+    return this.admins.includes(who) || (this.successors.includes(who) && this.admins.every(isErased))
+  }
+
   /** Stored data: a group of 0.3.0 has no successors, so its creator can have left it to all. @param {string} who @param {(who: string) => boolean} isErased */
   mayConvert(who, isErased) {
     return (

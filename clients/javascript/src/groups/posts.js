@@ -6,6 +6,7 @@ import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
 import { attempt, fingerprintOf, isHexId, readLine, sortable, textOf } from '../values.js'
+import { listedBy } from './membership.js'
 
 /**
  * `at`: its position at the node. `version`: the room's newest at that time. `wasMember`: its author was a member when it arrived.
@@ -255,6 +256,13 @@ export class Posts {
     return isRemoved && version <= versions.length ? 'no' : 'unknown'
   }
 
+  /** Whether this identity was added only after that version. @param {string} id @param {number} number */
+  #precedesJoining(id, number) {
+    const { records, self } = this.#parts
+    if (!(number < (records.peopleOf(id).added.get(self.permalink) ?? 0))) return false
+    return !listedBy(records.find(id)?.versions.slice(0, number) ?? []).added.has(self.permalink)
+  }
+
   /** Returns false if the post has to wait for its key or its version. @param {Post} post @param {boolean} wasHeld */
   async #open(post, wasHeld) {
     const { receiver, removals, messenger, missing, self, heldFiles, history, records, groupKeys, oldGroups } =
@@ -291,7 +299,7 @@ export class Posts {
     if (verdict === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
     post.wasMember = verdict === 'yes'
     const hasKey = key?.group === id
-    if (!hasKey && say.version?.number < (records.peopleOf(id).added.get(self.permalink) ?? 0)) return true // It precedes this member.
+    if (!hasKey && this.#precedesJoining(id, say.version?.number)) return true
     if (!hasKey || verdict === 'unknown') {
       if (wasHeld) return false
       const isAfterJoining = !(position <= self.stored.joined?.old)

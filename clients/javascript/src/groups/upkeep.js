@@ -125,12 +125,12 @@ export class Upkeep {
     })
   }
 
-  /** A device that this identity has removed signed the last vouched version. Those who have not read it cannot trust it. @param {string} id */
+  /** An erased person or a device that this identity has removed signed the last vouched version. Those who have not read it may not trust it. @param {string} id */
   #needsVouching(id) {
     const { records, self } = this.#parts
     const { versions = [], vouched = 0 } = records.find(id) ?? {}
     const last = versions[vouched - 1]
-    return last?.by === self.permalink && !self.identity.devices.includes(last.device)
+    return last?.by === self.permalink ? !self.identity.devices.includes(last.device) : records.isErased(last?.by)
   }
 
   /** The removals that a restore has lost, and that the room still lacks. @param {string} id */

@@ -52,7 +52,7 @@ export class Vouching {
         known ? Membership.of(known).mayConvert(by, records.isErased) : by === ownerOf(id) || (isNew && parts > 0)
       const isTrusted =
         version.vouches &&
-        (number === 1 ? isFounder() : accepted.without(revoked).isInCharge(by, records.isErased)) &&
+        (number === 1 ? isFounder() : accepted.without(revoked).mayVouch(by, records.isErased)) &&
         (await this.#isProven(connection, version, number < joined || (isNew && records.isErased(by))))
       if (isTrusted) [vouched, accepted] = [number, listed]
       else if (version.vouches && accepted === listed) accepted = listed.copy()

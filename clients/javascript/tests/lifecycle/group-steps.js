@@ -162,9 +162,13 @@ export async function leaveGroup(world) {
 export async function succeed(world) {
   const { model } = world
   for (const group of model.livingGroups) {
-    for (const admin of group.admins) if (admin.erasedAt < Infinity) group.admins.delete(admin)
-    if (group.admins.size > 0) continue
+    const erased = [...group.admins].filter(({ erasedAt }) => erasedAt < Infinity)
+    for (const admin of erased) group.admins.delete(admin)
     const deviceOf = (person) => person && model.devicesOf(person).find(({ state }) => state === 'usable')
+    // A member who was offline cannot verify the erased admin's last changes, until another admin connects and vouches for them.
+    const voucher = erased.length > 0 && [...group.admins].map(deviceOf).find(Boolean)
+    if (voucher) await voucher.app.close().then(() => wake(world, [voucher]))
+    if (group.admins.size > 0) continue
     const witness = model.membersOf(group).map(deviceOf).find(Boolean)
     if (witness) await wake(world, [witness])
     const successor = witness && successorOf(world, group, witness)
