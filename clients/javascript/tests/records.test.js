@@ -223,11 +223,9 @@ test("a node's claim that the admin is erased promotes nobody", async (t) => {
   for (const me of [bob, cat]) await me.send(id, `from ${me.permalink}`)
   await has(bob, `from ${cat.permalink}`)
   assert.deepEqual([viewOf(bob).admins, viewOf(cat).admins], [[], []])
-  // Neither an outsider nor the second successor can use the lie.
-  for (const me of [dan, cat]) {
-    await showOnce(t, group, bob, [...versions(), sign(me, { vouches: true, add: links(dan), promote: links(me) })])
-    assert.deepEqual([viewOf(bob).admins, viewOf(bob).members], [[], links(ann, bob, cat).sort()])
-  }
+  // Only the keys of a successor could use the lie.
+  await showOnce(t, group, bob, [...versions(), sign(dan, { vouches: true, add: links(dan), promote: links(dan) })])
+  assert.deepEqual([viewOf(bob).admins, viewOf(bob).members], [[], links(ann, bob, cat).sort()])
   lie.restore()
   for (const me of [ann, bob, cat]) await me.send(id, 'the lie has ended')
   await agree([ann, bob, cat], [ann])

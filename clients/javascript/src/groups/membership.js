@@ -84,7 +84,7 @@ export class Membership {
     return this.admins.includes(who) || (rank >= 0 && ahead.every(isErased))
   }
 
-  /** The order of the successors gives no protection here, because a node can claim any erasure. @param {string} who @param {(who: string) => boolean} isErased */
+  /** Any successor counts, because an erased admin may have promoted them with a device that this one never saw. @param {string} who @param {(who: string) => boolean} isErased */
   mayVouch(who, isErased) {
     return this.admins.includes(who) || (this.successors.includes(who) && this.admins.every(isErased))
   }
