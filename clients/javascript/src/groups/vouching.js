@@ -98,7 +98,7 @@ export class Vouching {
     if (directory.known(by).devices.includes(device)) return true
     if (records.isErased(by)) return isEarly
     if (directory.versions(by).length < directory.known(by).versions) {
-      await directory.fetch(connection, unhex(by)).catch((error) => {
+      await directory.fetch(connection, unhex(by)).catch((/** @type {any} */ error) => {
         if (connection.isOver || temporary.includes(error.code)) throw error
       })
     }
