@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Connection } from '../src/connection.js'
+import { acceptedIn, continued } from '../src/groups/membership.js'
 import { forRoom, signVersion } from '../src/groups/version.js'
 import { links, startGroup } from './admins-support.js'
 import { changeAnswers, groupsOf, has, rowsOf, texts } from './messengers.js'
@@ -249,3 +250,17 @@ for (const how of ['is still an admin', 'has left']) {
     assert.ok(!texts(laptop).includes('welcome') || how !== 'has left')
   })
 }
+
+test('a removal that a restore has lost holds against the other chain, but not against later decisions', () => {
+  const empty = { remove: [], demote: [], add: [], promote: [], successors: [], vouches: true }
+  const chain = (first, ...steps) => steps.map((step, i) => ({ ...empty, ...step, number: first + i }))
+  const common = chain(1, { add: ['ann', 'bob', 'cat'], promote: ['ann'] })
+  const lost = chain(2, { remove: ['bob', 'cat'], add: ['dan'] }, { remove: ['dan'], add: ['bob'] })
+  const merged = (...steps) => {
+    const record = continued({ versions: [...common, ...lost], vouched: 3, revoked: [] }, 1, chain(2, ...steps))
+    const { members, admins } = acceptedIn({ ...record, vouched: record.versions.length })
+    return [members.join(), admins.join()]
+  }
+  assert.deepEqual(merged({ add: ['dan'] }), ['ann,bob', 'ann'])
+  assert.deepEqual(merged({}, {}, { add: ['dan'], promote: ['bob'] }), ['ann,bob,dan', 'ann,bob'])
+})

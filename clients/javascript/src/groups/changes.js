@@ -2,7 +2,7 @@ import { hex, random } from '../crypto.js'
 import { SignetError } from '../errors.js'
 import { sortable } from '../values.js'
 import { Membership, acceptedIn, listedBy } from './membership.js'
-import { encryptName, keysOf, namingVersion } from './names.js'
+import { decryptName, encryptName, keysOf, namingVersion } from './names.js'
 import { isUnchanged, outcomeOf, versionsFor } from './plan.js'
 import { signVersion, successorsMax } from './version.js'
 
@@ -203,7 +203,8 @@ export class Changes {
     }
     const record = records.find(id)
     const listed = listedBy(record?.versions ?? [])
-    const name = change.name === record?.name && record?.nameKey ? undefined : change.name
+    const present = record?.nameKey ? decryptName(namingVersion(record)?.name ?? '', record.nameKey) : undefined
+    const name = change.name === present ? undefined : change.name
     if (name === undefined && !change.vouches && isUnchanged(listed, outcome) && isUnchanged(accepted, outcome))
       return undefined
     return this.submissionOf(id, versionsFor(listed, accepted, outcome, me), outcome.members, name)

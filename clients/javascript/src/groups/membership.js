@@ -132,12 +132,17 @@ export function continued(record, after, others) {
   const versions = [...record.versions.slice(0, after), ...others]
   if (after === record.versions.length) return { ...record, versions }
   const last = listedBy(record.versions)
-  const everListed = new Set(versions.flatMap(({ add }) => add))
+  const [common, present] = [listedBy(versions.slice(0, after || undefined)), listedBy(versions)]
+  // A lost version does not undo a later decision: a new promotion, or an addition after the record had reached its number.
+  const isUndone = (/** @type {string} */ who, /** @type {Version} */ { number }) =>
+    last.added.has(who)
+      ? common.admins.includes(who) && !last.admins.includes(who)
+      : common.added.has(who) || Number(present.added.get(who)) <= number
   const revoked = record.versions
     .slice(after)
     .flatMap((lost) =>
       [...lost.remove, ...lost.demote]
-        .filter((who) => everListed.has(who) && !last.admins.includes(who))
+        .filter((who) => isUndone(who, lost))
         .map((who) => ({ who, after, isDemotion: last.added.has(who), lost }))
     )
   const { members, admins, successors } = acceptedIn(record)

@@ -249,7 +249,9 @@ export class Posts {
     const { records, oldGroups, self } = this.#parts
     if (wasMember || outside.from === self.permalink || records.isMember(id, outside.from)) return 'yes'
     const { versions = [], revoked = [] } = records.find(id) ?? {}
-    const removal = versions[(records.peopleOf(id).removed.get(outside.from) ?? 0) - 1]
+    const removal =
+      versions[(records.peopleOf(id).removed.get(outside.from) ?? 0) - 1] ??
+      revoked.find(({ who, isDemotion }) => who === outside.from && !isDemotion)?.lost
     if (removal && at <= removal.seen && !(say.version?.number >= removal.number)) return 'yes'
     if (!say.version && at <= (versions[0]?.seen ?? Infinity)) return oldGroups.wasMember(outside)
     const isRemoved = removal || revoked.some(({ who }) => who === outside.from)
