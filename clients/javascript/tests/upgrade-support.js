@@ -17,7 +17,7 @@ export async function clientsOf(release, t, node) {
   const directory = node.path(release)
   mkdirSync(directory)
   const archive = execFileSync('git', ['archive', `${releases[release]}:clients/javascript`, 'src', 'package.json'], {
-    cwd: process.env.SIGNET_REPO ?? here('../../..'),
+    cwd: here('../../..'),
     maxBuffer: Infinity
   })
   execFileSync('tar', ['-x', '-C', directory], { input: archive })
