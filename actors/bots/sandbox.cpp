@@ -135,6 +135,7 @@ std::string variables_of(std::string_view bot) {
 std::vector<std::string> sandbox_arguments(const sandbox_rules& rules) {
   std::vector<std::string> out{sandbox_word, rules.bot, std::to_string(rules.memory_mib),
                                std::string{rules.network ? "network" : "no-network"} + (rules.has_checkpoints ? "+checkpoints" : "") +
+                                 (rules.has_low_priority ? "+low-priority" : "") +
                                  (rules.reads_rows ? "+rows:" : ":") + rules.files,
                                std::to_string(::getpid())};
   out.insert(out.end(), rules.arguments.begin(), rules.arguments.end());
@@ -176,6 +177,8 @@ int enter_sandbox(int argc, char** argv) {
   const std::string grants = argv[4], files = grants.substr(std::min(grants.find(':'), grants.size() - 1) + 1);
   const bool network = grants.starts_with("network"), reads_rows = grants.substr(0, grants.find(':')).ends_with("+rows");
   const bool has_checkpoints = grants.find("+checkpoints") < grants.find(':');
+  if (constexpr int low_priority = 10; grants.find("+low-priority") < grants.find(':'))
+    ::setpriority(PRIO_PROCESS, 0, low_priority);  // EACCES: it is lower already
   if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0)
     give_up("prctl", errno);
   if (std::to_string(::getppid()) != argv[5])

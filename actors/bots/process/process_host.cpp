@@ -1,5 +1,6 @@
 // A bot's process: one thread here writes requests to it and reads results, lines of JSON, and what it says on standard error.
 
+#include "actors/bots/process/core_wait_meter.hpp"
 #include "actors/bots/process/cpu_brake.hpp"
 #include "actors/bots/process/host.hpp"
 #include "actors/bots/process/line_buffer.hpp"
@@ -22,8 +23,6 @@
 #include <cstring>
 #include <deque>
 #include <fcntl.h>
-#include <filesystem>
-#include <fstream>
 #include <linux/sockios.h>
 #include <map>
 #include <mutex>
@@ -33,7 +32,6 @@
 #include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <thread>
@@ -55,19 +53,11 @@ constexpr auto said_period = std::chrono::milliseconds{100};
 constexpr auto watch_period = std::chrono::milliseconds{5};
 /// A program that has used this much CPU time counts as loaded, because it may have a thread that is never idle.
 constexpr auto loading_cpu_max = std::chrono::seconds{2};
-constexpr int bot_nice = 10;
 constexpr auto memory_period = std::chrono::milliseconds{250};
 /// How often it is asked whether a process gets a core. Often enough for the time of its turns; each answer costs some file reads.
 constexpr std::chrono::milliseconds starving_period_min{10}, starving_period_max{100};
 
-/// This thread and the process that it starts: the node first. A handler that never ends must not be felt by others. Priority does
-/// not do it when all cores are busy (receipts within 200 ms instead of 10, measured on two cores), so one core is left free. With
-/// that the priority hardly matters, and SCHED_IDLE does little (docs/benchmarks.md). This one leaves a bot a tenth of a core that
-/// others want, too.
-void stand_back() {
-  ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), bot_nice);  // of a thread, on Linux
-}
-
+/// A low priority alone does not protect the node from a handler that never ends, so one core is left free.
 /// A process inherits the cores of this thread, which gets all of them back so that it does not compete with that process.
 auto spawn_off_first_core(const auto& spawn) {
   cpu_set_t all;
@@ -150,8 +140,8 @@ private:
     return stopping_;
   }
 
+  /// This thread keeps the node's priority, because it must report in time that the process gets no core.
   void live() {
-    stand_back();
     if (listener_.loaded)
       send_probe();
     auto why = run_process();
@@ -235,7 +225,7 @@ private:
     if (its_checkpoints)
       passed.push_back({its_checkpoints.get(), sandbox_checkpoints_fd});
     auto words = sandbox_arguments({program_.name, program_.manifest.memory_mib, program_.manifest.network, program_.arguments, program_.files,
-                                    static_cast<bool>(its_rows), static_cast<bool>(its_checkpoints)});
+                                    static_cast<bool>(its_rows), static_cast<bool>(its_checkpoints), true});
     words.insert(words.begin(), program_.launcher);
     const auto started = spawn_off_first_core([&] {
       return spawn_process({.program = program_.launcher, .words = std::move(words), .descriptors = std::move(passed), .is_isolated = true});
@@ -254,24 +244,10 @@ private:
     return "its process has ended with exit code " + std::to_string(WEXITSTATUS(status));
   }
 
-  /// How long one of its threads, the one that waited most, has wanted to run without getting a core since the last call.
+  /// How long the process has wanted to run without getting a core since the last call.
   std::chrono::milliseconds starved_now() {
     const auto held = brake_ ? brake_->held() : std::chrono::milliseconds{};
-    std::uint64_t most_ns = 0;
-    std::map<std::string, std::uint64_t> now;
-    std::error_code gone;
-    const std::filesystem::directory_iterator threads{"/proc/" + std::to_string(child_) + "/task", gone}, end;
-    for (auto thread = threads; !gone && thread != end; thread.increment(gone)) {
-      std::uint64_t ran_ns = 0, waited_ns = 0;
-      if (!(std::ifstream{thread->path() / "schedstat"} >> ran_ns >> waited_ns))
-        continue;
-      const auto name = thread->path().filename().string();
-      const auto before = waited_.find(name);
-      most_ns = std::max(most_ns, waited_ns - (before == waited_.end() ? 0 : before->second));
-      now.emplace(name, waited_ns);
-    }
-    waited_ = std::move(now);
-    return held + std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::nanoseconds{most_ns});
+    return held + core_waits_.advance(std::chrono::steady_clock::now(), read_thread_times(child_));
   }
 
   /// Until the process or this host ends. Empty: the process has ended by itself.
@@ -634,7 +610,7 @@ private:
   std::size_t babble_ = 0, lines_dropped_ = 0;
   bool has_explained_results_ = false, has_printed_ = false;
   std::size_t said_ahead_ = 0;  ///< in this period
-  std::map<std::string, std::uint64_t> waited_;  ///< for a core, in ns: its threads
+  core_wait_meter core_waits_;
 
   std::thread thread_;
 };

@@ -31,6 +31,7 @@ struct sandbox_rules {
   std::string files{};                 ///< a directory whose files it may read, as sandbox_files_path
   bool reads_rows = false;             ///< sandbox_rows_fd is open for it
   bool has_checkpoints = false;        ///< sandbox_checkpoints_fd is open for it
+  bool has_low_priority = false;       ///< it gets a tenth of a core that another process wants too
 };
 
 /// A program as a file in memory that nobody can change any more; any number of processes may run it. None: errno says why.

@@ -1,3 +1,4 @@
+#include "actors/bots/process/core_wait_meter.hpp"
 #include "actors/bots/process/start_timer.hpp"
 #include "actors/bots/sandbox/bot_user.hpp"
 #include "actors/bots/sandbox/limits.hpp"
@@ -77,6 +78,22 @@ BOOST_AUTO_TEST_CASE(waiting_for_a_core_extends_the_start_limit_up_to_tenfold) {
   BOOST_TEST(seconds_until_expiry(0ms) == 60);
   BOOST_TEST(seconds_until_expiry(500ms) == 120);
   BOOST_TEST(seconds_until_expiry(5s) == 600);
+}
+
+BOOST_AUTO_TEST_CASE(a_wait_for_a_core_counts_while_it_lasts_and_only_once) {
+  core_wait_meter meter;
+  core_wait_meter::clock::time_point now;
+  const auto waited_ms = [&](bool is_runnable, std::chrono::milliseconds ran, std::chrono::milliseconds waited) {
+    const std::array threads{thread_times{1, is_runnable, ran, waited}, thread_times{2, false, 1ms, 0ms}};
+    return meter.advance(now += 100ms, threads).count();
+  };
+  BOOST_TEST(waited_ms(true, 5ms, 20ms) == 20);
+  BOOST_TEST(waited_ms(true, 5ms, 20ms) == 100);
+  BOOST_TEST(waited_ms(true, 5ms, 20ms) == 100);
+  BOOST_TEST(waited_ms(true, 55ms, 270ms) == 50);
+  BOOST_TEST(waited_ms(true, 155ms, 270ms) == 0);
+  BOOST_TEST(waited_ms(false, 155ms, 270ms) == 0);
+  BOOST_TEST(waited_ms(true, 155ms, 270ms) == 0); // it may have slept until now
 }
 
 BOOST_AUTO_TEST_SUITE_END()
