@@ -163,7 +163,6 @@ void add_journal_events(const storage::read_txn& txn, const storage::invocation_
        const auto& step : read.steps) {
     const auto request = bots::read_request(step.request);
     const auto position = first + to.journal.size();
-    // An entry names the step that it awaits only if the turn has kept the wait of the previous step.
     const auto before =
         position == 0 ? std::nullopt : find_journal_entry(invocation->id, position - 1, rows_of_actor(txn, key));
     to.journal.push_back(

@@ -21,7 +21,7 @@ struct journal_entry {
   std::string awaits{}, fingerprint{};
   bool has_state = false;
   std::uint32_t rows_read = 0;
-  std::string step_name{}; ///< of the next step, if the turn keeps its wait
+  std::string step_name{}; ///< of the step that the turn awaits, if that is its only one
   mail_place told_at{};    ///< in the binary form: of the tell that has started the invocation in this turn
 };
 

@@ -376,7 +376,7 @@ private:
                         .rows_read = static_cast<std::uint32_t>(step.rows.size())};
     if (came != nullptr && has_origin_in_entry(*came))
       entry.told_at = inputs_.sent_at;
-    if (turn_.marks.keeps_wait)
+    if (company_of_steps() != step_company::other_steps)
       entry.step_name = clean(update.steps.front().name, step_name_bytes_shown);
     add_step_rows(std::move(entry), step.rows,
                   {invocation_id(), after.skipped, form(), after.about, delay_ms_, signal_about}, turn_.rows);
