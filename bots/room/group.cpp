@@ -125,7 +125,8 @@ private:
 
   Room::Builder state() { return c_.state<Room>(); }
 
-  bool is_admin() const { return roles_.contains(c_.user()) && roles_.at(c_.user()).rank == 0; }
+  bool is_admin(const permalink& who) const { return roles_.contains(who) && roles_.at(who).rank == 0; }
+  bool is_admin() const { return is_admin(c_.user()); }
 
   /// An admin, or the first successor if no admin is left.
   bool is_in_charge() const {
@@ -162,15 +163,27 @@ private:
   bool is_authorized(Version::Reader version, const std::string& link) {
     if (version.getStamp().size() > 0 && (is_stamped(version, link) || is_rebuilding() || is_admin()))
       return true;
-    if (person(version.getBy()) != c_.user() || !seats_.contains(c_.user()))
+    if (person(version.getBy()) != c_.user())
       return false;
+    if (!seats_.contains(c_.user()))
+      return c_.table<Seat>("former").find(c_.user()) && withdraws_anything(version) && repeats_lost_removals(version);
     if (version.getStamp().size() == 0)
       state().setRebuiltMs(0);
-    return is_in_charge() || (!version.getVouches() && repeats_lost_removals(version));
+    return is_in_charge() || repeats_lost_removals(version);
+  }
+
+  /// A former member cannot lengthen the record with versions that have no effect.
+  bool withdraws_anything(Version::Reader version) const {
+    const auto is_seated = [&](capnp::Text::Reader hex) { return seats_.contains(person(hex)); };
+    const auto is_an_admin = [&](capnp::Text::Reader hex) { return is_admin(person(hex)); };
+    return std::any_of(version.getRemove().begin(), version.getRemove().end(), is_seated) ||
+           std::any_of(version.getDemote().begin(), version.getDemote().end(), is_an_admin);
   }
 
   /// Any member may leave, and may repeat the removals of versions that this room had accepted before a restore.
   bool repeats_lost_removals(Version::Reader version) {
+    if (version.getVouches())
+      return false;
     std::vector<Version::Reader> lost;
     for (const auto each : change_.getLost()) {
       const auto link = link_of(c_.key().text(), each);
@@ -201,7 +214,7 @@ private:
   }
 
   void give_role(const permalink& who, role given) {
-    if (!seats_.contains(who) || (roles_.contains(who) && roles_.at(who).rank == 0))
+    if (!seats_.contains(who) || is_admin(who))
       return;
     roles_[who] = given;
     auto row = c_.table<Role>("roles").put(who, who);
@@ -231,7 +244,7 @@ private:
     for (const auto who : version.getRemove())
       remove(person(who), number);
     for (const auto who : version.getDemote())
-      if (roles_.contains(person(who)) && roles_.at(person(who)).rank == 0)
+      if (is_admin(person(who)))
         drop_role(person(who));
     if (!version.getVouches())
       return;

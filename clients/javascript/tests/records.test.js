@@ -135,6 +135,24 @@ for (const merger of ['admin', 'member']) {
   })
 }
 
+test('a lost removal and demotion stay although the other chain has removed everybody who knew of them', async (t) => {
+  const { open, agree, backUp, restore, id, ann, bob, cat, dan } = await startGroup(t)
+  const eve = await open()
+  await ann.changeGroup(id, { promote: links(bob, dan), add: links(dan, eve) })
+  await agree([ann, bob, cat, dan, eve], [ann, bob, dan])
+  await Promise.all([bob, cat, dan, eve].map((each) => each.close()))
+  backUp()
+  await ann.changeGroup(id, { remove: links(cat), demote: links(dan) })
+  await closeWhenProved([ann], [ann.store])
+  await restore()
+  const stale = await open(bob.store)
+  await stale.changeGroup(id, { remove: links(ann) })
+  await stale.changeGroup(id, { name: 'Crew' })
+  await open(ann.store)
+  await until(() => stale.groups[0].members.length === 3)
+  await agree([stale, await open(dan.store), await open(eve.store)], [stale], 'Crew')
+})
+
 test('the room accepts only authorised versions, and no request of the earlier protocol', async (t) => {
   const group = await startGroup(t)
   const { deviceOf, agree, id, ann, bob, cat, dan } = group
@@ -168,9 +186,13 @@ test('the room accepts only authorised versions, and no request of the earlier p
     await ann.send(records.botOf(id), JSON.stringify({ room: id, ...fields }), { type, privacy: 'off' })
   await until(() => refusals.callCount() === 3)
   for (const call of refusals.calls) assert.match(call.arguments[1], /Update the app/)
+  await ann.changeGroup(id, { remove: links(cat) })
+  await until(() => cat.groups.length === 0)
+  for (const contents of [{}, removal, { remove: links(bob) }, { demote: links(ann) }])
+    assert.equal(await submit(cat, sign(cat, contents), [versions()[1]]), 'That change is for an admin.')
   const record = JSON.parse(await dan.query(records.botOf(id), 'record', { actor: `room/${id}`, text: '0' }))
   assert.deepEqual([record.readable, record.versions], [0, []])
-  await agree([ann, bob, cat], [ann])
+  await agree([ann, bob], [ann])
 })
 
 test('a node cannot add a reader with the keys of a member, a former admin or a removed device', async (t) => {

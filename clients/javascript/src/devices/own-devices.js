@@ -85,7 +85,7 @@ export class OwnDevices {
     const others = (await this.list(connection)).filter(({ key }) => key !== self.key)
     if (others.every(({ kind, isInterrupted }) => kind === 'invitation' || isInterrupted))
       throw wrong(
-        'The last device of an identity cannot be removed, and an unused invitation is no device; add another device or a recovery key first'
+        'The last device of an identity cannot be removed, and neither an unused invitation nor an interrupted recovery key counts; add another device or a recovery key first'
       )
     await account.save(connection, self.key)
     await sender.whenIdle(sendingMsMax)

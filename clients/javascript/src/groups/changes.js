@@ -221,7 +221,7 @@ export class Changes {
 
   /** @param {string} id @param {Partial<import('./version.js').Contents>[]} steps */
   sign(id, steps) {
-    let last = this.#parts.records.find(id)?.versions.at(-1)
+    let last = this.#parts.recordSync.lastOf(id)
     return steps.map((contents) => (last = signVersion(id, last, contents, this.#parts.self)))
   }
 

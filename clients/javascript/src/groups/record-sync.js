@@ -29,6 +29,8 @@ export class RecordSync {
   #inTurn = inTurn()
   /** For each room that has lost versions, how many it has. @type {Map<string, number>} */
   #behind = new Map()
+  /** The newest version of each room. @type {Map<string, Pick<Version, 'number' | 'link'>>} */
+  #newest = new Map()
   /** The groups that were marked as unread since their last query began. @type {Set<string>} */
   #marked = new Set()
 
@@ -73,6 +75,12 @@ export class RecordSync {
     return this.#behind.get(id)
   }
 
+  /** What a new version must follow. A former member can read only its number and link. @param {string} id */
+  lastOf(id) {
+    const last = this.#parts.records.find(id)?.versions.at(-1)
+    return last && !this.#parts.records.isMember(id) ? (this.#newest.get(id) ?? last) : last
+  }
+
   /** Rejects with `not_found` if the room bot is removed or too old. @param {string} id @param {string} [bot] */
   read(id, bot = this.#parts.records.botOf(id) ?? this.#parts.state.get(`unread/${id}`)) {
     return this.#inTurn(async () => {
@@ -110,6 +118,7 @@ export class RecordSync {
     }
     record.vouched = await vouching.lastVouched(connection, id, record, stored)
     if (stored !== records.find(id)) return false
+    if (Number.isSafeInteger(number) && isHexId(link)) this.#newest.set(id, { number, link })
     if (isBehind) this.#behind.set(id, number)
     else this.#behind.delete(id)
     if (record.versions.length > 0) records.put(id, record, unsealNameKey(room.sealed, self.pair))

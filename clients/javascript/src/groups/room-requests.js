@@ -84,7 +84,7 @@ export class RoomRequests {
    * @param {string} id @param {string} bot @param {Submission} submission
    */
   async submit(id, bot, submission) {
-    const { attachment, backlog, records, recordSync, sender } = this.#parts
+    const { attachment, backlog, recordSync, sender } = this.#parts
     const { versions, lost = [], keys, isOfEarlierRun } = submission
     const sending = this.#split(submission).map((request) => {
       const body = JSON.stringify({ room: id, ...request, lost: lost.map(forRoom), named: keys?.named })
@@ -97,7 +97,7 @@ export class RoomRequests {
       if (this.#parts.closed) throw this.#parts.closed
       const refusal = this.#refusals.find(({ link }) => links.includes(link))
       if (refusal) return refusal.reason
-      if ((recordSync.versionsInRoom(id) ?? records.find(id)?.versions.length ?? 0) >= number) return undefined
+      if ((recordSync.versionsInRoom(id) ?? recordSync.lastOf(id)?.number ?? 0) >= number) return undefined
       backlog.letInboxContinue() // The caller may be a message handler.
       await attachment.pause(5)
       // The room announces nothing for versions that it already has.
@@ -110,7 +110,7 @@ export class RoomRequests {
   /** Throws if the room makes no progress. @param {string} id @param {Submission} submission @param {string} what the group waits for */
   async submitOrDelay(id, submission, what) {
     const { records, recordSync } = this.#parts
-    const progress = () => [recordSync.versionsInRoom(id), records.find(id)?.versions.at(-1)?.link].join()
+    const progress = () => [recordSync.versionsInRoom(id), recordSync.lastOf(id)?.link].join()
     const before = progress()
     const refusal = await this.submit(id, String(records.botOf(id)), submission)
     await recordSync.read(id)

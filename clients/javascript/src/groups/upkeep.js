@@ -137,7 +137,7 @@ export class Upkeep {
   #openRevocations(id) {
     const { revoked = [], versions = [], isOutside } = this.#parts.records.find(id) ?? {}
     const listed = listedBy(revoked.length > 0 && !isOutside ? versions : [])
-    return listed.added.has(this.#parts.self.permalink) ? revoked.filter((each) => listed.lacks(each)) : []
+    return revoked.filter((each) => listed.lacks(each))
   }
 
   /** @param {string} id */
@@ -160,7 +160,7 @@ export class Upkeep {
       if (submission) await this.#parts.roomRequests.submitOrDelay(id, submission, what)
       return Boolean(submission)
     }
-    // The room believes any member who shows a lost version. If it does not, only this device keeps the removal until an admin repeats it.
+    // The room believes any present or former member who shows a lost version. If it does not, only this device keeps the removal until an admin repeats it.
     const open = this.#openRevocations(id)
     const lost = /** @type {import('./version.js').Version} */ (
       open.findLast(({ who, lost }) => lost && who !== self.permalink)?.lost ?? open.find((each) => each.lost)?.lost

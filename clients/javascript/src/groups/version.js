@@ -9,6 +9,7 @@ import { attempt, isHexId } from '../values.js'
  *   parts: number }} Contents
  * @typedef {Contents & { number: number, previous: string, by: string, device: string, signature: string, stamp: string, link: string,
  *   seen: number }} Version
+ * @typedef {Pick<Version, 'number' | 'link'> | undefined} Predecessor
  */
 
 export const membersMax = 1000
@@ -19,7 +20,7 @@ export const peoplePerRequest = 100
 
 export const ownerOf = (/** @type {string} */ id) => id.slice(0, 64)
 
-/** @param {string} id @param {Version | undefined} before @param {any} fields @returns {Version} */
+/** @param {string} id @param {Predecessor} before @param {any} fields @returns {Version} */
 function versionOf(id, before, fields) {
   const { by, device, vouches = false, name = '', parts = 0, signature = '', stamp = '' } = fields
   const { remove = [], demote = [], add = [], promote = [], successors = [] } = fields
@@ -29,13 +30,13 @@ function versionOf(id, before, fields) {
   return { ...covered, signature, stamp, link: hex(hash('group-version', text)), seen: 0 }
 }
 
-/** @param {string} id @param {Version | undefined} before @param {Partial<Contents>} contents @param {import('../self.js').Self} self */
+/** @param {string} id @param {Predecessor} before @param {Partial<Contents>} contents @param {import('../self.js').Self} self */
 export function signVersion(id, before, contents, { permalink, key, pair }) {
   const version = versionOf(id, before, { ...contents, by: permalink, device: key })
   return { ...version, signature: base64(pair.sign('group-version', unhex(version.link))) }
 }
 
-/** Returns undefined unless the fields are a version that follows `before`. @param {string} id @param {Version | undefined} before @param {any} fields */
+/** Returns undefined unless the fields are a version that follows `before`. @param {string} id @param {Predecessor} before @param {any} fields */
 export function readVersion(id, before, fields) {
   const version = attempt(() => versionOf(id, before, fields))
   if (!version || version.number !== fields.number || version.previous !== (fields.previous ?? '')) return undefined

@@ -68,7 +68,7 @@ export class Vouching {
    * @param {Connection} connection @param {GroupRecord} record @param {number} common how many of its versions the room has
    */
   async withoutForgeries(connection, record, common) {
-    const members = listedBy(record.versions.slice(0, record.vouched)).added
+    const members = new Set(record.versions.slice(0, record.vouched).flatMap(({ add }) => add))
     let length = Math.max(record.vouched, common, 1)
     for (const version of record.versions.slice(length)) {
       await this.#parts.records.refresh(connection, [version.by])

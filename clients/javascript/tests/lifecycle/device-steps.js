@@ -41,13 +41,11 @@ export async function makeRecoveryKey(world) {
     const history = new Set(
       hasHistory ? [...heldBy(world, device).keys()].filter((each) => each.expiresDay === Infinity) : []
     )
-    const text = await interruptible(
-      world,
-      device,
-      'makeRecoveryKey',
-      (client) => client.makeRecoveryKey({ history: hasHistory }),
-      { writesMax: 16 }
-    )
+    const make = (client) => client.makeRecoveryKey({ history: hasHistory })
+    let text = await interruptible(world, device, 'makeRecoveryKey', make, { writesMax: 16 })
+    // After a crash right after the call, the store cannot know that the app has the key.
+    if ((await device.app.client.listDevices()).some(({ isInterrupted }) => isInterrupted))
+      text = await device.app.use(make)
     device.person.recoveryKey = { text, hasHistory, madeAt: world.model.now, history }
   })
 }
