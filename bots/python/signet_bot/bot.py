@@ -9,6 +9,7 @@ from .protocol import Json
 from .routing import Handler, Handlers
 from .runner import Runner
 from .serving import serve
+from .state_format import Migration, StateFormat
 from .witness import witness
 
 Declared = TypeVar("Declared", bound=Handler)
@@ -23,9 +24,12 @@ def _check_rule(rule: Json) -> None:
 class Kind:
     """A kind of actors. `rule`: attempts, retry_ms (how long an outage is retried), pause (at a dead letter)."""
 
-    def __init__(self, bot_name: str, open_to: Iterable[str], open_to_clients: OpenToClients, rule: Json) -> None:
+    def __init__(
+        self, bot_name: str, open_to: Iterable[str], open_to_clients: OpenToClients, rule: Json, form: StateFormat
+    ) -> None:
         _check_rule(rule)
-        self._handlers = Handlers(bot_name, {open_to} if isinstance(open_to, str) else set(open_to), rule)
+        form.check()
+        self._handlers = Handlers(bot_name, {open_to} if isinstance(open_to, str) else set(open_to), rule, form)
         self._clients = ClientAccess(open_to_clients)
 
     def on(self, what: str | None, **rule: Any) -> Callable[[Declared], Declared]:
@@ -64,23 +68,35 @@ class Bot(Kind):
     """
 
     def __init__(self, name: str, retry_ms: int | None = None, **manifest: Any) -> None:
-        super().__init__(name, (), (), {} if retry_ms is None else {"retry_ms": retry_ms})
+        super().__init__(name, (), (), {} if retry_ms is None else {"retry_ms": retry_ms}, StateFormat())
         self.manifest: Json = {"name": name, **manifest}
         self._kinds: dict[str, Kind] = {}
         self._runner = Runner(self.manifest, self._handlers)
 
     def actor_kind(
-        self, name: str, open_to: Iterable[str] = (), *, open_to_clients: OpenToClients = (), **rule: Any
+        self,
+        name: str,
+        open_to: Iterable[str] = (),
+        *,
+        open_to_clients: OpenToClients = (),
+        version: int = 1,
+        migrate: Migration | None = None,
+        **rule: Any,
     ) -> Kind:
         """Each key of a kind is an actor. `open_to` names the other bots that may tell and call them.
 
         `open_to_clients` lists the types and queries that every client may use, or maps each to the names of the clients
         that may use it, as in {"Apply": ["*"], "Review": ["desk"]}. `signet bot config --allow-client` binds a name.
+
+        `version` is that of the state. Before a handler reads an older one, `migrate(state, its_version)` converts it.
         """
-        wanted = Kind(self.manifest["name"], open_to, open_to_clients, rule)
+        form = StateFormat(version, migrate)
+        wanted = Kind(self.manifest["name"], open_to, open_to_clients, rule, form)
         kind = self._kinds.setdefault(name, wanted)
         handlers = kind._handlers
-        if (open_to and wanted._handlers.open_to != handlers.open_to) or not rule.items() <= handlers.rule.items():
+        has_other_bots = open_to and wanted._handlers.open_to != handlers.open_to
+        has_other_form = migrate and form != handlers.declared.state_format
+        if has_other_bots or has_other_form or not rule.items() <= handlers.rule.items():
             raise ValueError(f"the kind {name} already has other options; give them all to its first actor_kind()")
         kind._clients.merge(wanted._clients)
         self._runner.add_kind(name, handlers)

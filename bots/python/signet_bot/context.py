@@ -204,6 +204,12 @@ class Context:
             for at in range(0, len(text), PROGRESS_CHARACTERS_MAX):
                 send(text[at : at + PROGRESS_CHARACTERS_MAX])
 
+    def trace_headers(self) -> dict[str, str]:
+        """In the function of a step: the W3C headers that continue this trace in another service, if anybody follows it."""
+        if not self._execution.turn.is_in_step:
+            raise Error("c.trace_headers works only in the function of a step; c.http passes on the trace by itself")
+        return dict(self._execution.trace_headers)
+
     # --- mail to actors
 
     def tell(

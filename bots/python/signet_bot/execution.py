@@ -9,6 +9,7 @@ from .journal import Journal
 from .pending_waits import PendingWaits
 from .protocol import CONTRACT_OF_OUTCOMES, Json, write_bytes
 from .recorded_settings import RecordedSettings
+from .state_format import StateFormat
 from .suspension import Suspension
 from .turn import Turn
 
@@ -21,6 +22,7 @@ class Declared(NamedTuple):
     bot_name: str
     events: Container[str | None]  # for which it has handlers
     open_to: list[str]
+    state_format: StateFormat
 
 
 class Execution:
@@ -30,7 +32,7 @@ class Execution:
         """`first` is the first turn of the invocation, and `asked` is the request of the node."""
         self.declared = declared
         self.cause = Cause(first)
-        self.turn = Turn(first, first is asked, None, [])
+        self.turn = Turn(first, declared.state_format, first is asked, None, [])
         self.journal = Journal(first)
         self.settings = RecordedSettings()
         self.waits = PendingWaits()
@@ -39,6 +41,8 @@ class Execution:
         self.failure: str | None = asked.get("given_up")
         #: One for each step that is running.
         self.progress_senders: list[Callable[[str], None]] = []
+        #: The headers that continue the trace, once a step has begun.
+        self.trace_headers: dict[str, str] = {}
         #: Only while the node checks a journal: is given the name and the function of each step.
         self.observe_step: Callable[[str, Callable[[str], Any]], None] | None = None
         self._answered_in: Turn | None = None

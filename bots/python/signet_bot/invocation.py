@@ -186,7 +186,7 @@ class Invocation:
         if self._continues:
             return True
         self._signal = suspension.lone_signal if execution.has_outcomes else None
-        execution.begin_turn(Turn(request, is_live, self._state_text, suspension.mail))
+        execution.begin_turn(Turn(request, execution.declared.state_format, is_live, self._state_text, suspension.mail))
         return self._resume()
 
     def _start(self) -> bool:
@@ -276,7 +276,7 @@ class Invocation:
         kept = [] if "journal" in out else wrapped
         if turn.began_with(state_text) and kept == wrapped:
             return out
-        return {"state": join_state(parse_json(state_text), kept), **out}
+        return {"state": join_state(execution.declared.state_format.store(parse_json(state_text)), kept), **out}
 
     def _suspend(self, state_text: str) -> Json:
         execution = self.execution

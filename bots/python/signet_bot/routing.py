@@ -8,6 +8,7 @@ from .context import Context
 from .errors import LATE, Error, Refused
 from .execution import Declared
 from .protocol import NOTICE_TYPES, Json, is_callback_timer
+from .state_format import StateFormat
 
 Handler = Callable[[Context], Any]
 IS_COROUTINE = 0x80  # inspect.CO_COROUTINE, without the cost of that import
@@ -46,11 +47,11 @@ REFUSE_STRANGER = Route(_refuse_stranger)
 
 
 class Handlers:
-    def __init__(self, bot_name: str, open_to: set[str], rule: Json) -> None:
+    def __init__(self, bot_name: str, open_to: set[str], rule: Json, state_format: StateFormat) -> None:
         self.open_to, self.rule = open_to, rule
         self.events: dict[str | None, Route] = {}  # None: the dead-letter handler
         self.queries: dict[str, Route] = {}
-        self.declared = Declared(bot_name, self.events, sorted(open_to))
+        self.declared = Declared(bot_name, self.events, sorted(open_to), state_format)
 
     def add(self, event: str | None, handler: Handler, rule: Json) -> None:
         if event in self.events:

@@ -201,7 +201,7 @@ def _start(handlers: Handlers, past: list[Json], request: Json) -> Invocation:
         if "message" in turn:
             execution.cause.take_message(turn)
     execution.settings.load(past)
-    execution.begin_turn(Turn(request, True, None, []))
+    execution.begin_turn(Turn(request, handlers.declared.state_format, True, None, []))
     return Invocation(execution, handlers.find_for_dead_letter(first))
 
 

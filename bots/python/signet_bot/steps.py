@@ -44,6 +44,7 @@ class Attempt:
         """Blocks until the function has ended."""
         senders = self.invocation.execution.progress_senders
         senders.append(send_progress)
+        self.invocation.execution.trace_headers = self.request.get("trace", {})
         try:
             return Run({**self.request, "user": self._turn.request["user"]}, send_progress).perform(self._find_result)
         finally:

@@ -10,6 +10,7 @@ from .json_text import compact_json, dump_json, parse_json
 from .outputs import Outputs
 from .protocol import Json, text_size
 from .row_socket import row_socket
+from .state_format import StateFormat
 from .values import check_stored
 from .wrapped_state import split_state
 
@@ -28,13 +29,20 @@ def _load(text: str) -> Any:
 class Turn:
     """Invariant: a turn that is not live, or that is `lacking`, runs no effect and reads nothing from the node."""
 
-    def __init__(self, request: Json, is_live: bool, known_state: str | None, cancellations: list[Json]) -> None:
+    def __init__(
+        self, request: Json, form: StateFormat, is_live: bool, known_state: str | None, cancellations: list[Json]
+    ) -> None:
         """`known_state` is the state that the previous turn has left, as JSON. The journal omits a state that equals it."""
         self.request = request
         #: The node waits for its result. Otherwise it is being replayed, or is over.
         self.is_live = is_live
         #: The state of the request, and the turns that a program of 0.2.0 has wrapped with it.
         self._given_state, self.wrapped_turns = split_state(request)
+        self._unreadable: Exception | None = None  # a handler can still replace such a state
+        try:
+            self._given_state = form.load(self._given_state)
+        except Exception as why:
+            self._unreadable = why
         self._initial_state = _dump(self._given_state) if request.get("has_state", True) else known_state or "null"
         #: A replay needs the state of this request.
         self.keeps_state = self._initial_state != known_state
@@ -54,6 +62,8 @@ class Turn:
 
     def read_state(self) -> Any:
         if self._state is _UNUSED:
+            if self._unreadable:
+                raise self._unreadable
             self._state = _load(self._initial_state)
         return self._state
 

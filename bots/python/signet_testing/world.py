@@ -7,6 +7,7 @@ import weakref
 from typing import Any, Callable
 
 import signet_bot
+from signet_bot.state_format import split_version
 from signet_bot.protocol import Json, write_bytes
 
 from .engine import Engine
@@ -39,7 +40,7 @@ class World:
         return Person(self, name, bot or self._first)
 
     def state(self, kind: str, key: Any) -> Any:
-        return self._command("state", **self._address((kind, key)))
+        return split_version(self._command("state", **self._address((kind, key))))[0]
 
     def set_state(self, kind: str, key: Any, state: Any) -> None:
         """Replaces the state after the bots have finished. The kind "user" with a person's id is their conversation."""

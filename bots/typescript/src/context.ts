@@ -357,6 +357,13 @@ export class Context<State = unknown> {
     for (const part of toUnicode(String(text ?? '')).match(/.{1,1024}/gsu) ?? []) own?.sendProgress?.(part)
   }
 
+  /** In the function of a step: the W3C headers that continue this trace in another service, if anybody follows it. */
+  traceHeaders(): Record<string, string> {
+    if (this.#execution.runningSteps.size === 0)
+      throw new BotError('c.traceHeaders works only in the function of a step; c.http passes on the trace by itself')
+    return { ...this.#execution.now.trace }
+  }
+
   /** A durable sleep. The actor handles nothing else meanwhile. */
   sleep(duration: number): Wait<void> {
     return new Wait(this.#execution, { mode: 'one', members: [new Member(Math.max(0, toMilliseconds(duration)))] })

@@ -18,6 +18,7 @@ import { CONTRACT_OF_OUTCOMES } from './protocol.js'
 import type { Demand, Range, Recorded, RowsWanted, Suspension, TurnRequest } from './protocol.js'
 import { findSetting, RecordedSettings } from './recorded-settings.js'
 import { readRows } from './row-socket.js'
+import type { StateFormat } from './state-format.js'
 import { CONTEXT_IN_STEP, type StepFunction } from './step-function.js'
 import { Step } from './step.js'
 import type { TurnValues } from './turn-values.js'
@@ -100,7 +101,8 @@ export class Execution {
     past: PastTurn[],
     /** The events for which the kind has handlers. */
     readonly handled: readonly string[],
-    readonly openTo: readonly string[]
+    readonly openTo: readonly string[],
+    readonly stateFormat: StateFormat
   ) {
     const requests = [...past.map((turn) => turn.request), now]
     const isGivenUp = now.given_up !== undefined
@@ -108,7 +110,7 @@ export class Execution {
     this.settings.load(requests)
     this.#past = isGivenUp ? [] : past
     this.cause = (isGivenUp ? requests.filter((each) => each.message).at(-1) : undefined) ?? requests[0] ?? now
-    this.step = new Step(this.replayed?.request ?? now)
+    this.step = new Step(this.replayed?.request ?? now, stateFormat)
   }
 
   /** The recorded turn that is being replayed. There is none in the current turn. */
@@ -474,7 +476,8 @@ export class Execution {
     this.#knownState = state ? JSON.stringify(state.value ?? null) : this.step.stateBefore
     this.#position++
     const next = this.replayed
-    this.step = new Step(next?.request ?? this.now, next && !next.has_state ? this.#knownState : undefined)
+    const knownState = next && !next.has_state ? this.#knownState : undefined
+    this.step = new Step(next?.request ?? this.now, this.stateFormat, knownState)
     this.turnsSeen++
   }
 }

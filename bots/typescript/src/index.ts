@@ -11,6 +11,7 @@ export type { Handler, Kind, KindOptions, QueryHandler, RetryOptions } from './k
 export type { MessageOptions } from './messages.js'
 export type { HttpRequest, HttpResponse, NamedRequest } from './outside.js'
 export type { Mail, Message, Sealed, Timer, Version } from './protocol.js'
+export type { StateOptions } from './state-format.js'
 export type { StepOptions } from './step-function.js'
 export type { Table } from './table.js'
 export type { Call, Signal, Wait } from './wait.js'

@@ -91,7 +91,7 @@ export class Invocations {
   async #start(kind: Kind, now: TurnRequest, past: PastTurn[], isKnownToWait: boolean): Promise<Invocation> {
     const { events, openTo } = kind.declared
     const { handler, rule, place } = kind.route(past[0]?.request ?? now, now, this.#options)
-    const execution = new Execution(this.#botName, now, past, events, openTo)
+    const execution = new Execution(this.#botName, now, past, events, openTo, kind.stateFormat)
     execution.canWait = !now.query && now.given_up === undefined && (isKnownToWait || isAsyncFunction(handler))
     const diagnostics = Diagnostics.current as Diagnostics
     diagnostics.handler = execution

@@ -11,6 +11,7 @@ import {
   type Mail,
   type TurnRequest
 } from './protocol.js'
+import { StateFormat, type StateOptions } from './state-format.js'
 import { checkName } from './table.js'
 
 /** A handler may be async. It answers a call with `c.reply`; returning a value instead fails the turn. */
@@ -29,7 +30,7 @@ export interface RetryOptions {
 
 export const RETRY_OPTIONS = ['attempts', 'retryFor', 'pause']
 
-export interface KindOptions extends RetryOptions {
+export interface KindOptions extends RetryOptions, StateOptions {
   /** The other bots that may tell and call these actors. */
   openTo?: readonly string[]
   /**
@@ -74,6 +75,8 @@ function checkHandler(handler: unknown): void {
 export class Kind<State = unknown> {
   /** @internal */
   readonly clientEntries: ClientEntry[]
+  /** @internal */
+  readonly stateFormat: StateFormat
   readonly #options: KindOptions
   readonly #routes = new Map<string, Route<State>>()
   readonly #queries = new Map<string, QueryHandler<State>>()
@@ -81,9 +84,10 @@ export class Kind<State = unknown> {
 
   /** @internal */
   constructor(options: KindOptions) {
-    checkOptions(options, ['openTo', 'openToClients', ...RETRY_OPTIONS], 'a kind')
+    checkOptions(options, ['openTo', 'openToClients', 'version', 'migrate', ...RETRY_OPTIONS], 'a kind')
     if (!Array.isArray(options.openTo ?? [])) throw new BotError('openTo must be an array of the names of bots')
     this.clientEntries = readClientEntries(options.openToClients)
+    this.stateFormat = new StateFormat(options)
     this.#options = options
   }
 

@@ -146,6 +146,8 @@ export interface TurnRequest extends Cause {
   cache?: { key: number; from: number; drop: number[] }
   /** The request runs this member of the wait in which its journal ends. It has no cause, time or state. */
   step?: number
+  /** With `step`: the W3C headers that continue the trace of its invocation. */
+  trace?: Record<string, string>
   /** The step with this id is to stop. The request has no other fields, and gets no result. */
   stop?: boolean
   /** With `step`: the turn that its outcome will cause. */

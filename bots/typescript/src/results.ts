@@ -96,12 +96,13 @@ function finish(execution: Execution): void {
   if (isCalled(execution) && !execution.answeredIn) answerCaller(execution, 'answer', { text: '' })
 }
 
-function changesOf({ step }: Execution): TurnResult {
+function changesOf({ step, stateFormat }: Execution): TurnResult {
   const { sent, timers, seals, mail, rows } = step.changes
   const state = step.stateAfter()
-  if (state !== step.stateBefore) step.changes.checkState(state)
+  const stored = state === step.stateBefore ? undefined : stateFormat.store(state)
+  if (stored) step.changes.checkState(stored)
   return {
-    state: state === step.stateBefore ? undefined : JSON.parse(state),
+    state: stored && JSON.parse(stored),
     send: unlessEmpty(sent),
     timers: unlessEmpty(timers),
     seal: unlessEmpty([...seals]),

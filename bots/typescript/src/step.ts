@@ -2,6 +2,7 @@ import { seededRandom } from './bytes.js'
 import { Changes } from './changes.js'
 import type { Refused } from './errors.js'
 import { KEY_ID_RECORD, type Mail, type Recorded, type TurnRequest } from './protocol.js'
+import type { StateFormat } from './state-format.js'
 import { TurnValues } from './turn-values.js'
 import { toStoredJson } from './values.js'
 
@@ -25,12 +26,23 @@ export class Step {
   readonly #random: () => number
   #numbersDrawn = 0
   #values?: TurnValues
+  /** JSON. */
+  readonly stateBefore: string
+  /** Why the state cannot be read. A handler can still replace it. */
+  readonly #unreadable?: { error: unknown }
 
-  /** `stateBefore` is JSON. */
+  /** `knownState` replaces the state of the request. */
   constructor(
     readonly request: TurnRequest,
-    readonly stateBefore = JSON.stringify(request.state ?? null)
+    format: StateFormat,
+    knownState?: string
   ) {
+    try {
+      this.stateBefore = knownState ?? format.load(request.state)
+    } catch (error) {
+      this.stateBefore = JSON.stringify(request.state)
+      this.#unreadable = { error }
+    }
     this.outside = [...(request.outside ?? [])]
     if (request.key_id && !this.findRecorded(KEY_ID_RECORD))
       this.outside.push({ name: KEY_ID_RECORD, answer: request.key_id })
@@ -53,6 +65,7 @@ export class Step {
   }
 
   get state(): unknown {
+    if (this.#unreadable && !this.changes.state) throw this.#unreadable.error
     this.changes.state ??= { value: JSON.parse(this.stateBefore) }
     return this.changes.state.value
   }

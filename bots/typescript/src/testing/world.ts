@@ -3,6 +3,7 @@ import type { Program } from '../bot.js'
 import { CallFailed } from '../errors.js'
 import { decodeKey, encodeKey, splitKind, type Key } from '../keys.js'
 import type { TurnRequest, WantedRequest } from '../protocol.js'
+import { splitVersion } from '../state-format.js'
 import { witnessTurn } from '../witness.js'
 import { Engine, type Call, type Opened, type Reply } from './engine.js'
 import { Person } from './person.js'
@@ -76,7 +77,8 @@ export class World {
   }
 
   async state<State = unknown>(kind: string, key: Key): Promise<State | undefined> {
-    return (await this.run<State | null>('state', this.#address([kind, key]))) ?? undefined
+    const [state] = splitVersion(await this.run('state', this.#address([kind, key])))
+    return (state ?? undefined) as State | undefined
   }
 
   /** Replaces the state after the bots have finished. The kind "user" with a person's id is their conversation. */
