@@ -9,13 +9,6 @@ constexpr long push_timeout_s = 10, push_requests_per_host_max = 64;
 constexpr std::size_t push_requests_max = 256, push_tokens_max = 1'000;
 /// A token is reused, because push services cache their checks. RFC 8292 limits its lifetime to 24 hours.
 constexpr std::uint64_t token_reuse_ms = 6 * 3'600'000ULL, token_lifetime_ms = 2 * token_reuse_ms;
-constexpr curl_off_t push_answer_bytes_max = 65'536;
-
-std::size_t discard_push_answer(char*, std::size_t size, std::size_t count, void* handle) {
-  curl_off_t received = 0;
-  curl_easy_getinfo(handle, CURLINFO_SIZE_DOWNLOAD_T, &received);
-  return received > push_answer_bytes_max ? 0 : size * count;
-}
 
 } // namespace
 
@@ -41,6 +34,7 @@ void push_requests::start(const push_subscription& to, std::string_view text, wa
                           std::function<void(const push_answer&)> done) {
   auto& made = running_.emplace_back();
   made.host = host_of_url(to.endpoint).value();
+  made.secrets = to.endpoint + " " + authorization(made.host, now);
   made.done = std::move(done);
   made.body = encrypt_push(to, text, system_random());
   made.check.allows = std::bind_front(&push_service::allows_address, &service_);
@@ -56,8 +50,7 @@ void push_requests::start(const push_subscription& to, std::string_view text, wa
   curl_easy_setopt(easy, CURLOPT_POSTFIELDS, made.body.data());
   curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(made.body.size()));
   curl_easy_setopt(easy, CURLOPT_TIMEOUT, push_timeout_s);
-  curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard_push_answer);
-  curl_easy_setopt(easy, CURLOPT_WRITEDATA, easy);
+  made.answer.collect(easy);
   curl_multi_add_handle(multi_.get(), easy);
 }
 
@@ -67,18 +60,13 @@ void push_requests::poll() {
   while (const auto* ended = curl_multi_info_read(multi_.get(), &count)) {
     auto* easy = ended->easy_handle;
     const auto found = std::ranges::find_if(running_, [&](const request& each) { return each.handle.get() == easy; });
-    push_answer answer;
-    curl_off_t retry_after_s = 0;
-    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &answer.status);
-    curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &retry_after_s);
-    answer.retry_after = std::chrono::seconds{retry_after_s};
+    push_answer answer{net::status_of(easy), net::retry_after_of(easy, push_ttl)};
     answer.is_barred = !found->check.has_allowed && !found->check.barred.empty();
     if (answer.is_barred)
       answer.reason = found->host + " has the address " + found->check.barred + ", which is not in push.addresses";
-    else if (answer.status != 0)
-      answer.reason = found->host + " has answered with status " + std::to_string(answer.status);
     else
-      answer.reason = found->host + ": " + curl_easy_strerror(ended->data.result);
+      answer.reason =
+          found->host + ": " + net::describe_outcome(easy, ended->data.result, found->answer, found->secrets);
     curl_multi_remove_handle(multi_.get(), easy);
     const auto done = std::move(found->done);
     running_.erase(found);

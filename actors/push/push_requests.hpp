@@ -1,5 +1,5 @@
 #pragma once
-// The HTTP requests to push services (RFC 8030). Nothing here blocks, and the body of an answer is never used.
+// The HTTP requests to push services (RFC 8030). Nothing here blocks.
 
 #include "actors/push/push_service.hpp"
 #include "net/curl.hpp"
@@ -36,7 +36,8 @@ public:
 
 private:
   struct request {
-    std::string host;
+    std::string host, secrets;
+    net::answer_excerpt answer;
     std::function<void(const push_answer&)> done;
     bytes body;
     net::address_check check;

@@ -146,10 +146,10 @@ void push_sender::check(const storage::read_txn& txn, const device_id& device, l
 void push_sender::finish(const device_id& device, const push_answer& answer) {
   auto& state = devices_.at(device);
   state.is_sending = false;
-  if ((answer.status == 0 && !answer.is_barred) || answer.status == 408 || answer.status == 429 ||
+  constexpr std::array transient{406L, 408L, 429L}; // the push service of Edge throttles with 406
+  if ((answer.status == 0 && !answer.is_barred) || std::ranges::contains(transient, answer.status) ||
       answer.status >= 500) {
-    state.backoff = std::max(std::clamp(2 * state.backoff, push_backoff_min, push_backoff_max),
-                             std::min(answer.retry_after, push_ttl));
+    state.backoff = std::max(std::clamp(2 * state.backoff, push_backoff_min, push_backoff_max), answer.retry_after);
     report("retried", answer.reason);
     return schedule(with_.store.read(), device);
   }

@@ -11,8 +11,6 @@
 namespace signet::gateway {
 namespace {
 
-std::size_t discard_answer(char*, std::size_t, std::size_t size, void*) { return size; }
-
 struct webhook_request {
   account_config_ptr account;
   received_ptr message;
@@ -20,6 +18,7 @@ struct webhook_request {
   std::string body{};
   net::curl_headers headers{};
   net::address_check check{};
+  net::answer_excerpt answer{};
   net::curl_handle handle{};
 
   void sign();
@@ -53,24 +52,20 @@ void webhook_request::prepare() {
   set(CURLOPT_HTTPHEADER, headers.get());
   set(CURLOPT_POSTFIELDSIZE, static_cast<long>(body.size()));
   set(CURLOPT_POSTFIELDS, body.data());
-  set(CURLOPT_WRITEFUNCTION, &discard_answer);
+  answer.collect(handle.get());
 }
 
 std::optional<webhook_failure> webhook_request::find_failure(CURLcode code) const {
-  long status_code = 0;
-  curl_off_t retry_after_s = 0;
-  curl_easy_getinfo(handle.get(), CURLINFO_RESPONSE_CODE, &status_code);
-  curl_easy_getinfo(handle.get(), CURLINFO_RETRY_AFTER, &retry_after_s);
+  const auto status_code = net::status_of(handle.get());
   if (status_code / 100 == 2)
     return std::nullopt;
   if (code != CURLE_OK && !check.barred.empty())
     return webhook_failure{"the host is at " + check.barred +
                            ", which is not granted; if that is intended, run: signet gateway set " + account->name +
                            " --webhook-address " + check.barred};
-  if (code != CURLE_OK)
-    return webhook_failure{curl_easy_strerror(code)};
-  return webhook_failure{"the endpoint answers with " + std::to_string(status_code),
-                         std::chrono::seconds{std::clamp<curl_off_t>(retry_after_s, 0, 86'400)}, status_code == 410};
+  const auto outcome = net::describe_outcome(handle.get(), code, answer, account->settings.webhook_url + " " + body);
+  return webhook_failure{(status_code == 0 ? "" : "the endpoint answers with ") + outcome,
+                         net::retry_after_of(handle.get(), std::chrono::days{1}), status_code == 410};
 }
 
 } // namespace

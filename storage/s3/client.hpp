@@ -89,12 +89,13 @@ private:
   struct refusal {
     error why;
     bool is_transient = false;
+    std::chrono::seconds retry_after{};
   };
 
   result<answer> send(const request& what);
   std::expected<answer, refusal> attempt(const request& what, const std::string& body_sha256);
   refusal refusal_of(const answer& got, const credentials& used) const;
-  void back_off(unsigned failures) const;
+  void back_off(unsigned failures, std::chrono::milliseconds at_least) const;
   result<std::vector<listed_object>> list_pages(const std::string& prefix, bool versions);
   std::unexpected<error> bad_listing(const std::string& prefix, const char* why) const;
 

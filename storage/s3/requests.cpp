@@ -67,7 +67,7 @@ client::refusal client::refusal_of(const answer& got, const credentials& used) c
   const bool is_transient = got.status >= 500 || got.status / 100 == 2 || got.status == 408 || got.status == 409 ||
                             got.status == 429 || code == "RequestTimeout" || code == "IncompleteBody" ||
                             code == "XAmzContentSHA256Mismatch" || code == "BadDigest";
-  return {{ec::io, said}, is_transient};
+  return {{ec::io, said}, is_transient, got.retry_after};
 }
 
 std::expected<client::answer, client::refusal> client::attempt(const request& what, const std::string& body_sha256) {
@@ -105,12 +105,13 @@ std::expected<client::answer, client::refusal> client::attempt(const request& wh
   return got;
 }
 
-void client::back_off(unsigned failures) const {
+void client::back_off(unsigned failures, std::chrono::milliseconds at_least) const {
   constexpr std::chrono::milliseconds backoff_max{10'000}, poll{50};
   const auto limit = std::min(options_.first_backoff * (1 << std::min(failures - 1, 16U)), backoff_max);
   std::array<std::uint8_t, 1> jitter{};
   system_random().fill(jitter);
-  for (auto left = limit / 2 + limit * jitter[0] / 512; left.count() > 0 && !options_.interrupted(); left -= poll)
+  const auto pause = std::max<std::chrono::milliseconds>(at_least, limit / 2 + limit * jitter[0] / 512);
+  for (auto left = pause; left.count() > 0 && !options_.interrupted(); left -= poll)
     std::this_thread::sleep_for(std::min(left, poll));
 }
 
@@ -127,7 +128,7 @@ result<client::answer> client::send(const request& what) {
       return std::move(*got);
     if (!options_.interrupted() && (!got.error().is_transient || attempts >= options_.attempts))
       return failed(got.error().why);
-    back_off(attempts);
+    back_off(attempts, got.error().retry_after);
   }
   return failed({ec::io, "interrupted"});
 }

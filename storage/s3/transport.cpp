@@ -80,7 +80,7 @@ result<http_response> transport::exchange(const http_request& request) {
   transfer state{request, interrupted_};
   const auto set = [&](CURLoption option, auto to) { curl_easy_setopt(handle, option, to); };
   curl_easy_reset(handle);
-  net::set_target(handle, request.url, "http,https");
+  net::set_target(handle, request.url, "http,https", ca_file_);
   set(CURLOPT_PATH_AS_IS, 1L); // "." and ".." are ordinary parts of a key
   set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
@@ -91,10 +91,6 @@ result<http_response> transport::exchange(const http_request& request) {
   set(CURLOPT_NOPROGRESS, 0L);
   set(CURLOPT_XFERINFOFUNCTION, transfer::watch);
   set(CURLOPT_XFERINFODATA, &state);
-  if (!ca_file_.empty()) {
-    set(CURLOPT_CAINFO, ca_file_.c_str());
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr)); // or the system's directory would still be trusted
-  }
   if (request.method == "PUT" || request.method == "POST") {
     set(CURLOPT_UPLOAD, 1L);
     set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
@@ -106,8 +102,12 @@ result<http_response> transport::exchange(const http_request& request) {
   }
   if (const auto code = curl_easy_perform(handle); code != CURLE_OK)
     return failure_of(code);
-  http_response out{0, header_of(handle, "etag"), header_of(handle, "content-range"), {}, std::move(state.received)};
-  curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &out.status);
+  http_response out{net::status_of(handle),
+                    header_of(handle, "etag"),
+                    header_of(handle, "content-range"),
+                    {},
+                    std::move(state.received)};
+  out.retry_after = net::retry_after_of(handle, std::chrono::minutes{1});
   if (const auto date = curl_getdate(header_of(handle, "date").c_str(), nullptr); date > 0)
     out.date = wall_ms{static_cast<std::uint64_t>(date) * 1'000};
   return out;

@@ -22,6 +22,7 @@ struct http_response {
   std::string etag, content_range;
   std::optional<wall_ms> date;
   bytes body;
+  std::chrono::seconds retry_after{};
 };
 
 class transport {
