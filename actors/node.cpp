@@ -169,6 +169,7 @@ result<std::unique_ptr<node>> node::start(const node_settings& settings, const n
   if (!admin)
     return std::unexpected(admin.error());
   at->admin = std::move(*admin);
+  at->remote.emplace(at->running(), *at->commands);
   if (!settings.admin_listen.empty())
     at->links.set_listener(parse_endpoint(settings.admin_listen)->host, at->admin->port());
   at->root->attach_functor([at] {
@@ -232,6 +233,8 @@ void node::stop() {
   s.stopping = true;
   drain(s.running());
   s.admin.reset();
+  s.remote.reset();
+  s.exports.expire(never);
   s.replays.expire(never);  // they hold handles of actors, for which the actor system would wait
   // Not as a blocking actor: those wait by the clock of the machine, and would wait for a day when it was set back by one.
   const auto ended = std::make_shared<std::promise<void>>();

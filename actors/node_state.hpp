@@ -1,6 +1,7 @@
 #pragma once
 // What a running node owns. For node.cpp, which starts and stops it, and node_tree.cpp.
 
+#include "actors/admin/actor_exports.hpp"
 #include "actors/admin/admin_server.hpp"
 #include "actors/admin/backup_schedule.hpp"
 #include "actors/admin/console_links.hpp"
@@ -9,6 +10,7 @@
 #include "actors/admin/live_settings.hpp"
 #include "actors/admin/program_uploads.hpp"
 #include "actors/admin/reader_watch.hpp"
+#include "actors/admin/remote_commands.hpp"
 #include "actors/admin/space_reclaimer.hpp"
 #include "actors/bots/bots.hpp"
 #include "actors/bots/hosting/release_loader.hpp"
@@ -52,6 +54,7 @@ struct node::state {
   std::atomic<bool> awaits_admission{false};
   console_links links;
   program_uploads uploads;
+  actor_exports exports;
   release_loader loader{[this] { return services_of_bots(); }};
   replay_hosts replays{[this] { return services_of_bots(); }};
   std::shared_ptr<admission> gate;
@@ -63,6 +66,7 @@ struct node::state {
   });
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>(settings);
   std::shared_ptr<query_service_handle> queries = std::make_shared<query_service_handle>();
+  std::shared_ptr<remote_command_handle> commands = std::make_shared<remote_command_handle>();
   std::shared_ptr<push_service> push = std::make_shared<push_service>(settings);
   caf_config config;
   std::optional<caf::actor_system> system;
@@ -76,6 +80,7 @@ struct node::state {
 
   service_manager manager = service_manager::from_environment();
   std::unique_ptr<admin_server> admin;
+  std::optional<remote_commands> remote;
   gateway_process gateway;
   std::atomic<bool> stopping{false}, gave_up{false};
   bool stopped = false;
@@ -96,7 +101,7 @@ struct node::state {
   running_node running() {
     return {settings, cluster,     *key,    store->store(), trusted, *clock,  door,     peers.get(), disk_watch.get(),
             readers,  growth,      *live,   stopping,       *system, root,    services, *files,      *restored,
-            *queries, bot_runners, backups, links,          *push,   uploads, loader,   replays};
+            *queries, bot_runners, backups, links,          *push,   uploads, loader,   replays,     exports};
   }
   void look_at_clocks();
   /// Trusted programs that this node deploys by itself.

@@ -123,6 +123,7 @@ child_specs node::state::jobs() {
     loader.expire(clock->steady());
     replays.expire(clock->steady());
     uploads.expire(clock->steady());
+    exports.expire(clock->steady());
   });
   if (!settings.gateway.all().empty())
     out.push_back(supervision::periodic("gateway", {}, [this] {
@@ -138,7 +139,8 @@ child_specs node::state::jobs() {
       return std::chrono::microseconds{awaits_admission ? 100ms : 24h};
     }));
   if (!settings.tracing_endpoint.empty()) {
-    const auto exporter = std::make_shared<span_exporter>(store->store(), settings.tracing_endpoint, stopping);
+    const span_collector collector{settings.tracing_endpoint, settings.tracing_headers_file, settings.tracing_ca_file};
+    const auto exporter = std::make_shared<span_exporter>(store->store(), collector, stopping);
     out.push_back(supervision::periodic("span-export", look_period,
                                         [this, exporter] { return exporter->poll(leads_live_cluster()); }));
   }
@@ -230,6 +232,7 @@ caf::actor node::state::open_listeners(starting& at) {
   given->beside_log = beside_log;
   given->files = files;
   given->queries = queries;
+  given->commands = commands;
   given->push = push;
   given->signals = signals;
   given->clock = clock.get();

@@ -35,5 +35,8 @@ install(DIRECTORY bots/python/signet_bot bots/python/signet_testing DESTINATION 
 install(DIRECTORY bots/python/template/ bots/python/signet_bot bots/python/signet_testing
   DESTINATION share/signet/template-python COMPONENT sdk PATTERN __pycache__ EXCLUDE)
 install(DIRECTORY bots/typescript/template/ DESTINATION share/signet/template-typescript COMPONENT sdk)
+# These replace files of the templates above.
+install(DIRECTORY bots/python/service/ DESTINATION share/signet/service-python COMPONENT sdk PATTERN __pycache__ EXCLUDE)
+install(DIRECTORY bots/typescript/service/ DESTINATION share/signet/service-typescript COMPONENT sdk)
 install(DIRECTORY bots/typescript/src DESTINATION share/signet/template-typescript/signet-bot COMPONENT sdk)
 install_sdk(share/signet/template-typescript/signet-bot bots/typescript/package.json bots/typescript/tsconfig.json)

@@ -1,6 +1,9 @@
 #include "gateway/erasure_check.hpp"
 
 #include "gateway/relay/earlier_keys.hpp"
+#include "gateway/store/subject_copies.hpp"
+
+#include <ranges>
 
 namespace signet::gateway {
 namespace {
@@ -33,6 +36,31 @@ result<std::set<permalink>> find_unknown(client_core::client& node, std::set<per
         out.insert(*who);
     if (people.size() == before)
       return fail(ec::malformed, "the node does not answer about the identities that it was asked for");
+  }
+  return out;
+}
+
+struct erased_answer {
+  std::uint64_t erasures{};
+  std::vector<std::string> erased{};
+  SIGNET_JSON_FIELDS(erasures, erased)
+};
+
+result<erased_answer> ask_erased(client_core::client& node, const std::vector<std::string>& ids) {
+  return node.ask_json("readers", {{"erased", ids}}).transform([](const auto& answer) {
+    return read_json<erased_answer>(answer.fields);
+  });
+}
+
+result<std::set<permalink>> find_erased_subjects(client_core::client& node, const std::set<permalink>& subjects) {
+  constexpr std::size_t ids_max = 100;
+  std::set<permalink> out;
+  for (const auto& some : subjects | std::views::transform(&permalink::hex) | std::views::chunk(ids_max)) {
+    const auto answer = ask_erased(node, std::ranges::to<std::vector>(some));
+    if (!answer)
+      return std::unexpected(answer.error());
+    for (const auto& each : answer->erased)
+      out.insert(permalink::parse(each).value_or(permalink{}));
   }
   return out;
 }
@@ -77,12 +105,34 @@ status erasure_check::run(client_core::client& node) {
   for (const auto& each : accounts)
     people.insert(permalink_of(*each));
 
+  if (auto done = erase_subjects(node, accounts); !done)
+    return done;
   return find_unknown(node, std::move(people), shared_).transform([&](const std::set<permalink>& unknown) {
     std::erase_if(lanes, [&](const lane_address& each) { return !unknown.contains(each.recipient); });
     erase_recipients(lanes, accounts);
     std::erase_if(accounts, [&](const account_config_ptr& each) { return !unknown.contains(permalink_of(*each)); });
     retire_erased(accounts);
   });
+}
+
+/// The search reads all copies, so it runs only after the cluster has erased something. It then runs twice, because a
+/// request may have been in progress.
+status erasure_check::erase_subjects(client_core::client& node, const std::vector<account_config_ptr>& accounts) {
+  const auto count = ask_erased(node, {}).transform([](const erased_answer& answer) { return answer.erasures; });
+  if (!count || (*count == erasures_seen_[0] && *count == erasures_seen_[1]))
+    return count.transform([](auto) {});
+  for (const auto& account : accounts) {
+    const auto stored = find_stored_subjects(shared_.disk->read(), account->id, permalink_of(*account));
+    auto erased = find_erased_subjects(node, stored);
+    if (!erased || shared_.is_stopping)
+      return erased.transform([](const auto&) {});
+    if (!erased->empty())
+      shared_.disk->write([account, subjects = std::move(*erased)](storage::write_txn& txn) {
+        erase_subject_copies(txn, account->id, permalink_of(*account), subjects);
+      });
+  }
+  erasures_seen_ = {erasures_seen_[1], *count};
+  return {};
 }
 
 void erasure_check::erase_recipients(const std::vector<lane_address>& to_unknown,
@@ -149,6 +199,7 @@ void erasure_check::erase_copies_of(const account_config& banned) {
   log_warning("account_banned", log_field("account", banned.name),
               log_field("next", "if it was erased, run signet gateway remove " + banned.name));
   const auto lanes = find_lanes(shared_.disk->read());
+  shared_.disk->write([id = banned.id](storage::write_txn& txn) { erase_prefix(txn, table::replies, id.view()); });
   for (const auto& each : lanes)
     if (each.account == banned.id)
       shared_.disk->write([each](storage::write_txn& txn) { erase_copies(txn, each); });

@@ -8,7 +8,7 @@ namespace {
 
 using enum security_kind;
 
-constexpr std::array<std::pair<security_kind, std::string_view>, 28> names{{
+constexpr std::array<std::pair<security_kind, std::string_view>, 30> names{{
   {identity_created, "identity_created"},
   {key_collision, "key_collision"},
   {login_ok, "login_ok"},
@@ -37,6 +37,8 @@ constexpr std::array<std::pair<security_kind, std::string_view>, 28> names{{
   {watch_revoked, "watch_revoked"},
   {watch_begun, "watch_begun"},
   {roster_changed, "roster_changed"},
+  {remote_command, "remote_command"},
+  {remote_read, "remote_read"},
 }};
 
 constexpr bool in_order() {

@@ -44,6 +44,8 @@ enum class security_kind : std::uint8_t {
   watch_begun,         ///< a watcher has subscribed to them
   // who is in
   roster_changed,      ///< the operator has decided something about people
+  remote_command,      ///< an identity with a grant has asked for a change to a bot
+  remote_read,         ///< or has read from one
 };
 
 /// The identifier as it stands above: what SecurityEvent.kind holds.

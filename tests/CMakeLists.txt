@@ -91,7 +91,7 @@ signet_compile_together(actors admin_server answer_or_else bridge_channels bridg
   event_counter file_service session_handshake)
 signet_compile_together(actors bridge_gate founding growth_watch health judged_clock kept_keys lane_gate news puller saved_text)
 signet_compile_together(actors metrics node_names seal_rules session_actors session_admission settings untimely)
-signet_compile_together(actors operator_desk session_attached)
+signet_compile_together(actors grant_rules operator_desk refusal_reason session_attached)
 signet_compile_together(actors reporter session_cluster session_delivery renamed_keys)
 signet_compile_together(storage apply census erasure_cost erasure_list gateway_state map_size pruning retention roster s3 seals tables times views watchers)
 signet_compile_together(storage bots event_log lmdb_environment)

@@ -6,6 +6,8 @@
 #include "actors/requests/bot_query.hpp"
 #include "actors/requests/client_access.hpp"
 #include "storage/views/actors.hpp"
+#include "storage/views/bot_removal.hpp"
+#include "storage/views/operator_turns.hpp"
 #include "storage/views/read.hpp"
 
 #include <future>
@@ -50,7 +52,30 @@ bool is_setting_name(const std::string& name) {
   });
 }
 
+/// Its numbers stay, so that no turn of it counts twice.
+bool is_deleted(const storage::read_txn& txn, const storage::bot_user_key& key, const admin::bots::actor_entry& actor) {
+  return actor.turn != 0 && storage::find_last_edit(txn, key) == actor.turn && actor.waiting == 0 &&
+         actor.status == storage::name(storage::conversation_status::running) &&
+         !storage::find_bot_memory(txn, key.bot, key.user);
+}
+
 } // namespace
+
+result<permalink> find_deployed_bot(const storage::read_txn& txn, const std::string& name) {
+  const auto bot = storage::find_bot_named(txn, name);
+  if (!bot || storage::is_removed_bot(txn, *bot))
+    return fail(ec::not_found, "no bot " + name + "; signet bot list shows the deployed bots");
+  return *bot;
+}
+
+bool has_rows_of_program(const storage::read_txn& txn, const permalink& bot, const permalink& actor) {
+  bool is_found = false;
+  storage::scan_actor_rows(txn, {bot, actor, ""}, [&](const bot_row_change& row) {
+    is_found = !is_key_of_node(row.key);
+    return !is_found;
+  });
+  return is_found;
+}
 
 admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind,
                                     const permalink& after) {
@@ -67,6 +92,8 @@ admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalin
                                 .turn = row.turn,
                                 .waiting = storage::read_mailbox(txn, bot, key.user, {}, mail_counted_max).size(),
                                 .state = std::string{signet::name(find_invocation_state(txn, {bot, key.user}))}});
+          if (is_deleted(txn, key, out.actors.back()))
+            out.actors.pop_back();
         }
         if (++seen == actors_per_page)
           out.after = key.user.hex();

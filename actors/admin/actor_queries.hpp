@@ -12,6 +12,9 @@ class query_service_handle;
 /// Of the messages or mail that wait for one actor.
 inline constexpr std::size_t mail_counted_max = 1'000;
 
+result<permalink> find_deployed_bot(const storage::read_txn& txn, const std::string& name);
+/// Whether any of its tables has a row.
+bool has_rows_of_program(const storage::read_txn& txn, const permalink& bot, const permalink& actor);
 /// Some of the actors behind `after`, in no order that means anything.
 admin::bots::actor_page list_actors(const storage::read_txn& txn, const permalink& bot, const std::string& kind,
                                     const permalink& after);

@@ -72,7 +72,7 @@ void say(response_type& out, const char* content_type, const result<std::string>
 void refuse_command(response_type& out, http::status how, const error& why) {
   out.result(how);
   out.set(http::field::content_type, "application/json");
-  out.body() = to_json_text(admin::refusal{std::string{name(why.code)}, static_cast<std::uint32_t>(why.code), why.context});
+  out.body() = to_json_text(admin::refusal_of(why));
 }
 
 bool is_offered(const admin_route& route, window where) {

@@ -1,7 +1,6 @@
 #include "actors/admin/bots_route.hpp"
 
 #include "actors/admin/actor_queries.hpp"
-#include "actors/admin/invocation_contents.hpp"
 #include "actors/admin/invocation_queries.hpp"
 #include "actors/admin/letter_causes.hpp"
 #include "actors/admin/letter_orders.hpp"
@@ -89,7 +88,6 @@ public:
         .on(api::tail, &answering::tail, this)
         .on(api::conversation, &answering::conversation, this)
         .on(api::dead_letters, &answering::dead_letters, this)
-        .on(api::contents, &answering::contents, this)
         .on(api::program, &answering::program_part_now, this)
         .on(api::actors, &answering::actors, this)
         .on(api::settings, [&](const auto&) { return show_settings(storage::read_settings(txn_, who_)); })
@@ -243,12 +241,6 @@ private:
       out.back().cause_text = describe_cause_of_letter(txn_, who_, each);
     }
     return out;
-  }
-
-  result<api::invocation_contents> contents(const admin::invocations::show_request& asked) {
-    return find_last_turn(txn_, who_, asked.record).transform([&](const last_turn& last) {
-      return read_invocation_contents(txn_, who_, last);
-    });
   }
 
   // -- orders

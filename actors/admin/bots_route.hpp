@@ -15,7 +15,7 @@
 
 namespace signet {
 
-/// All of it outlives the route. One thread at a time.
+/// All of it outlives the route.
 struct bots_route {
   caf::actor_system* system = nullptr;
   const storage::environment* store = nullptr;

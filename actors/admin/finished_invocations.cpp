@@ -4,6 +4,7 @@
 #include "actors/admin/invocation_details.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/tracing/failures.hpp"
+#include "messages/util/actor_keys.hpp"
 #include "storage/retention/redaction_plan.hpp"
 #include "storage/tables/row_reader.hpp"
 #include "storage/views/erased.hpp"
@@ -110,8 +111,7 @@ private:
         (asked_.older_than_ms != 0 && value(turn.span->ended) + asked_.older_than_ms > out_.now_ms))
       return false;
     const auto actor = shown_actor_name(txn_, bot, turn.user);
-    return (asked_.kind.empty() || actor.starts_with(asked_.kind + "/")) &&
-           actor.find(asked_.search) != std::string::npos;
+    return (asked_.kind.empty() || actor.starts_with(asked_.kind + "/")) && matches_search(actor, asked_.search);
   }
 
   const storage::read_txn& txn_;

@@ -254,7 +254,8 @@ void judge_bots(const admin::node_status& status, problems& out) {
                  "signet bot dead-letters " + name);
     if (const auto waiting = here.in_outage; waiting > 0)
       out.notice("bot " + name + " is retrying a failing step or request in " + std::to_string(waiting) + " of its conversations",
-                 "after an outage it resumes automatically, but a bug needs a deploy and signet bot move; see signet invocation list " + name + " --state retrying");
+                 "after an outage it resumes automatically; after a bug, deploy a fix and move the invocations to it. They are listed by: "
+                 "signet invocation list " + name + " --state retrying");
     if (here.never_rests)
       out.notice("bot " + name + " is continuously replying to itself or to another bot", "if that is a loop: signet bot pause " + name);
     const auto nodes = runner.cluster ? runner.cluster->nodes : std::vector<admin::executor_status>{};

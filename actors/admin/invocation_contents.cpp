@@ -1,16 +1,19 @@
 #include "actors/admin/invocation_contents.hpp"
 
+#include "actors/bots/records/delayed_tells.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/tracing/traced_turns.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "storage/retention/redaction_plan.hpp"
+#include "storage/views/actors.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/pruned.hpp"
+#include "storage/views/read.hpp"
 
 namespace signet {
 namespace {
 
-using admin::bots::payload;
+using admin::invocations::payload;
 
 payload make_payload(std::string kind, std::string_view type, bytes_view body) {
   payload out{std::move(kind), std::string{type}};
@@ -51,15 +54,8 @@ payload read_input_message(const storage::read_txn& txn, const permalink& bot, i
 }
 
 payload read_input_mail(const storage::read_txn& txn, const mail_place& place) {
-  payload out{"mail"};
-  const auto record = storage::read_past(txn, place.index);
-  if (const auto* committed = std::get_if<committed_content>(&record.entry.what))
-    each_actor_part(committed->turns, [&]<class Part>(std::uint16_t item, const bot_turn&, const Part& part) {
-      if constexpr (std::is_same_v<Part, bot_mail>)
-        if (item == place.item)
-          out = payload_of_mail(txn, part);
-    });
-  return out;
+  const auto mail = find_mail_in_log(txn, place);
+  return mail ? payload_of_mail(txn, *mail) : payload{"mail"};
 }
 
 payload read_input(const storage::read_txn& txn, const permalink& bot, const bot_cause& cause) {
@@ -125,9 +121,41 @@ std::optional<last_turn> find_first_turn(const storage::read_txn& txn, const per
 
 } // namespace
 
-admin::bots::invocation_contents read_invocation_contents(const storage::read_txn& txn, const permalink& bot,
-                                                          const last_turn& last) {
-  admin::bots::invocation_contents out;
+std::optional<bot_mail> find_mail_in_log(const storage::read_txn& txn, const mail_place& place) {
+  std::optional<bot_mail> out;
+  if (value(place.index) == 0)
+    return out;
+  const auto record = storage::read_past(txn, place.index);
+  if (const auto* committed = std::get_if<committed_content>(&record.entry.what))
+    each_actor_part(committed->turns, [&]<class Part>(std::uint16_t item, const bot_turn&, const Part& part) {
+      if constexpr (std::is_same_v<Part, bot_mail>)
+        if (item == place.item)
+          out = part;
+    });
+  return out;
+}
+
+result<admin::invocations::invocation_contents> read_letter_contents(const storage::read_txn& txn, const permalink& bot,
+                                                                     std::uint64_t letter) {
+  const auto found = storage::find_dead_letter(txn, bot, letter);
+  if (!found)
+    return fail(ec::not_found, "there is no dead letter " + std::to_string(letter));
+  admin::invocations::invocation_contents out;
+  if (found->user.is_zero())
+    return out;
+  out.input = read_input(txn, bot, found->cause);
+  const row_scan rows = [&](const std::string& from, const auto& visit) {
+    storage::scan_actor_rows(txn, {bot, found->user, from}, visit);
+  };
+  if (found->cause.timer.is<timers::delayed_tell>())
+    if (const auto mail = find_parked_tell(found->cause.timer, rows).mail; !mail.type.empty())
+      out.input = make_payload(out.input->kind, mail.type, mail.body);
+  return out;
+}
+
+admin::invocations::invocation_contents read_invocation_contents(const storage::read_txn& txn, const permalink& bot,
+                                                                 const last_turn& last) {
+  admin::invocations::invocation_contents out;
   if (!last.turn.marks.resumes &&
       (last.turn.cause.letter != 0 || last.turn.number == last.turn.span.value().invocation)) {
     out.input = read_input(txn, bot, last.turn.cause);

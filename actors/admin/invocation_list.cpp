@@ -1,6 +1,7 @@
 #include "actors/admin/invocation_list.hpp"
 
 #include "actors/admin/invocation_details.hpp"
+#include "messages/util/actor_keys.hpp"
 #include "storage/tables/row_reader.hpp"
 
 namespace signet {
@@ -93,7 +94,7 @@ result<admin::invocations::page> list_invocations(const storage::read_txn& txn, 
        ranges.has_more(newest) && out.invocations.size() < limit && seen < invocations_searched_max; ++seen) {
     const auto next = ranges.take();
     const storage::invocation_key key{next.bot, next.user, next.letter};
-    if (shown_actor_name(txn, key.bot, key.user).find(asked.search) == std::string::npos ||
+    if (!matches_search(shown_actor_name(txn, key.bot, key.user), asked.search) ||
         !(takes_any_state || find_invocation_state(txn, key) == *state))
       continue;
     if (auto entry = describe_invocation(txn, key)) // the removal of a bot deletes the two tables one after the other

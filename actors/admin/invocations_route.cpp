@@ -2,6 +2,7 @@
 
 #include "actors/admin/actor_queries.hpp"
 #include "actors/admin/finished_invocations.hpp"
+#include "actors/admin/invocation_contents.hpp"
 #include "actors/admin/invocation_details.hpp"
 #include "actors/admin/invocation_list.hpp"
 #include "actors/admin/letter_orders.hpp"
@@ -10,18 +11,10 @@
 #include "actors/tracing/trace_tree.hpp"
 #include "messages/admin/dispatcher.hpp"
 #include "messages/util/actor_keys.hpp"
-#include "storage/views/bot_removal.hpp"
 #include "storage/views/read.hpp"
 
 namespace signet {
 namespace {
-
-result<permalink> find_deployed_bot(const storage::read_txn& txn, const std::string& name) {
-  const auto bot = storage::find_bot_named(txn, name);
-  if (!bot || storage::is_removed_bot(txn, *bot))
-    return fail(ec::not_found, "no bot " + name + "; signet bot list shows the deployed bots");
-  return *bot;
-}
 
 result<admin::invocations::page> answer_invocation_list(const storage::read_txn& txn, wall_ms now,
                                                         const admin::invocations::list_request& asked) {
@@ -52,6 +45,8 @@ result<admin::invocations::details> answer_invocation(const storage::environment
   add_journal_events(txn, key, out);
   if (letter)
     out.choices = find_letter_choices(store, *bot, {asked.letter, *letter});
+  else if (const auto current = value(storage::find_bot(txn, *bot).value().release); current != entry->release)
+    out.current_release = current;
   return out;
 }
 
@@ -61,8 +56,33 @@ result<admin::invocations::actor_page> answer_actor_search(const storage::read_t
     const auto page = list_actors(txn, bot, asked.kind, permalink::parse(asked.after).value_or(permalink{}));
     admin::invocations::actor_page out{.after = page.after};
     for (const auto& each : page.actors)
-      if (auto name = readable_key(each.actor); name.find(asked.search) != std::string::npos)
+      if (auto name = readable_key(each.actor); matches_search(name, asked.search))
         out.actors.push_back({std::move(name), each.state, each.status, each.turn, each.waiting});
+    return out;
+  });
+}
+
+result<admin::invocations::invocation_contents> answer_contents(const storage::read_txn& txn,
+                                                                const admin::invocations::show_request& asked) {
+  return find_deployed_bot(txn, asked.bot).and_then([&](const permalink& bot) {
+    if (asked.letter != 0)
+      return read_letter_contents(txn, bot, asked.letter);
+    return find_last_turn(txn, bot, asked.record).transform([&](const last_turn& last) {
+      return read_invocation_contents(txn, bot, last);
+    });
+  });
+}
+
+result<admin::invocations::actor_state> answer_state(const storage::read_txn& txn,
+                                                     const admin::invocations::show_request& asked) {
+  return find_deployed_bot(txn, asked.bot).transform([&](const permalink& bot) {
+    const auto actor = id_of_actor(encoded_key(asked.actor));
+    const auto row = storage::read_conversation(txn, bot, actor);
+    admin::invocations::actor_state out{.status = std::string{storage::name(row.status)}, .turn = row.turn};
+    if (const auto memory = storage::find_bot_memory(txn, bot, actor))
+      out.state = show_state(memory->data, memory->json).text;
+    if (row.letter != 0)
+      out.letter = row.letter;
     return out;
   });
 }
@@ -75,8 +95,10 @@ result<std::string> handle_invocations(const running_node& at, const std::string
       .on(admin::invocations::list, answer_invocation_list, txn, at.clock.wall())
       .on(admin::invocations::show, answer_invocation, at.store, txn, at.clock.wall())
       .on(admin::invocations::actors, answer_actor_search, txn)
+      .on(admin::invocations::contents, answer_contents, txn)
+      .on(admin::invocations::state, answer_state, txn)
       .on(admin::invocations::search_trace, search_trace, txn)
-      .on(admin::invocations::show_trace, build_trace_tree, txn)
+      .on(admin::invocations::show_trace, [&](const auto& found) { return build_trace_tree(txn, found); })
       .answer();
 }
 

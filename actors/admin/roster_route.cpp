@@ -39,7 +39,8 @@ admin::roster::state roster_state(const running_node& at, const permalink& who) 
       .admission = std::string{name(rules.admission)},
       .cluster = at.cluster.hex(),
       .node_key = at.key.public_half().hex(),
-      .quotas = describe_quotas(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits))};
+      .quotas = describe_quotas(storage::quotas_in_force(storage::read_person(txn, who).limits, rules.limits,
+                                                         storage::built_in_quotas_of(txn, who)))};
   for (const auto& [url, port] : at.listeners.listening())
     out.listening.push_back(url);
   storage::scan<storage::table::invitations>(txn, {}, [&](const auto&, const storage::invitation_row& row) {
@@ -89,7 +90,8 @@ result<std::vector<admin::roster::member>> list_members(const running_node& at,
     if (const auto bot = storage::find_bot(txn, who))
       out.back().bot = bot->name;
     else
-      out.back().quotas = describe_quotas(storage::quotas_in_force(person.limits, everybody));
+      out.back().quotas =
+          describe_quotas(storage::quotas_in_force(person.limits, everybody, storage::built_in_quotas_of(txn, who)));
     return out.size() < page;
   });
   return out;

@@ -1,5 +1,6 @@
 #include "actors/admin/routes.hpp"
 
+#include "actors/admin/actors_route.hpp"
 #include "actors/admin/bots_route.hpp"
 #include "actors/admin/cluster_route.hpp"
 #include "actors/admin/console_links.hpp"
@@ -13,7 +14,9 @@
 #include "actors/admin/watch_desk.hpp"
 #include "actors/clock/node_clock.hpp"
 #include "actors/listeners/client_listeners.hpp"
+#include "actors/requests/remote_command.hpp"
 #include "actors/supervision/guard.hpp"
+#include "messages/admin/actors.hpp"
 #include "messages/admin/backup.hpp"
 #include "messages/admin/cluster.hpp"
 #include "messages/admin/dispatcher.hpp"
@@ -107,13 +110,21 @@ result<std::string> without_body(const running_node& at, const std::string&) {
 
 /// For routes that read or change replicated state, which a removed node no longer receives, and which is not served
 /// below the minimum feature level.
-template <auto Handler>
-result<std::string> if_serving(const running_node& at, const std::string& body) {
+status check_serving(const running_node& at) {
   if (query_replica(at).role == "removed")
     return std::unexpected(admin::cluster::removed_node_error());
   if (!at.listeners.joining && storage::find_level(at.store.read()) < storage::level_served_min)
     return fail(ec::not_leader, "this node is not serving yet; signet status says what it is waiting for");
-  return Handler(at, body);
+  return {};
+}
+
+template <auto Handler>
+result<std::string> if_serving(const running_node& at, const std::string& body) {
+  return check_serving(at).and_then([&] { return Handler(at, body); });
+}
+
+result<std::string> handle_actors_on_node(const running_node& at, const std::string& body) {
+  return handle_actors(at, digest{at.key.public_half().raw}, body);
 }
 
 struct route_row {
@@ -133,6 +144,7 @@ std::vector<route_row> route_table() {
       {{get, "/healthz", any_name, immediate, text_type}, without_body<check_alive>},
       {{get, "/readyz", any_name, immediate, text_type}, without_body<check_ready>},
       {{get, "/metrics", any_name, worker, prometheus_type}, without_body<metrics_of>},
+      {{post, admin::actors::path, socket_only, worker, json_type}, if_serving<handle_actors_on_node>},
       {{post, admin::backup::path, socket_only, worker, json_type}, handle_backup},
       {{post, admin::bots::path, socket_only, worker, json_type}, if_serving<handle_bots>},
       {{post, admin::clock::path, socket_only, worker, json_type}, handle_clock},
@@ -158,6 +170,14 @@ std::vector<admin_route> node_routes(const running_node& at) {
   for (const auto& row : route_table())
     out.push_back({row.spec, std::bind_front(row.handler, at), std::bind_front(&console_links::admits, &at.links)});
   return out;
+}
+
+result<std::string> answer_for_grantee(const running_node& at, const remote_command& command) {
+  return check_serving(at).and_then([&] {
+    if (command.path == admin::actors::path)
+      return handle_actors(at, digest{command.who.raw}, command.body);
+    return command.path == admin::bots::path ? handle_bots(at, command.body) : handle_invocations(at, command.body);
+  });
 }
 
 admin_route relayed_route(std::string_view path, std::function<result<std::string>()> handler) {

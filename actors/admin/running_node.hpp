@@ -11,6 +11,7 @@
 
 namespace signet {
 
+class actor_exports;
 class backup_schedule;
 class file_service_handle;
 class client_listeners;
@@ -58,6 +59,7 @@ struct running_node {
   program_uploads& uploads;
   release_loader& loader;
   replay_hosts& replays;
+  actor_exports& exports;
 
   caf::actor child(const char* id) const { return services.find(id); }
 };

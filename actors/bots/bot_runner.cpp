@@ -328,8 +328,14 @@ void bot_state::carry_out(const run_bot_turn& order) {
 void bot_state::carry_out(const run_bot_step& order) {
   auto request = order.request;
   request.config = settings_.for_turns();
+  if (is_followed(order.trace))
+    request.trace = trace_headers(order.trace, order.tracestate);
   if (const auto host = hosts_.find(order.host); host != hosts_.end())
     host->second.run(std::move(request));
+}
+
+bool bot_state::is_followed(const trace_context& trace) const {
+  return !trace.origin.is_zero() && (services_.exports_spans || !trace.external.is_zero());
 }
 
 void bot_state::carry_out(const answer_bot_checkpoint& order) {
@@ -356,7 +362,7 @@ void bot_state::carry_out(const fetch_for_bot& order) {
   if (!fetcher_)
     fetcher_ = std::make_unique<http_fetcher>(name_, tell);
   auto request = order;
-  if (!services_.exports_spans && order.trace.external.is_zero())  // nobody follows this trace
+  if (!is_followed(order.trace))
     request.trace = {};
   fetcher_->fetch(std::move(request), settings_.grants);
 }

@@ -104,6 +104,8 @@ private:
   void carry_out(const check_bot_host& order) { remote_->check(order); }
   void carry_out(const run_bot_turn& order);
   void carry_out(const run_bot_step& order);
+  /// Whether another system knows this trace.
+  bool is_followed(const trace_context& trace) const;
   void carry_out(const answer_bot_checkpoint& order);
   void carry_out(const fetch_for_bot& order);
   void carry_out(const tell_of_bot& order);

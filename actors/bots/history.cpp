@@ -8,6 +8,7 @@
 #include "actors/bots/stored_bot.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
+#include "messages/entries/subjects.hpp"
 #include "messages/envelope/batch.hpp"
 #include "messages/envelope/labels.hpp"
 #include "messages/util/json_input.hpp"
@@ -53,15 +54,18 @@ public:
     const auto* committed = std::get_if<committed_content>(&entry.what);
     if (committed)
       note_failed_callees(*committed);
+    if (committed && committed->bot == bot_ && committed->is_of_operator())
+      return take_order(index, entry, committed->turns.front());
     if (!committed || committed->bot != bot_ || committed->epoch != epoch_)
       return true;
     std::uint32_t first_message = 0;
     auto first_part = committed->turns.size();
     for (const auto& turn : committed->turns) {
       const bool gone = entry.left && entry.left->items.contains(static_cast<std::uint16_t>(&turn - committed->turns.data()));
-      if (turn.user == user_)
+      const bool counts = turn.user == user_ && turn.number > last_edit_;
+      if (counts)
         take_checkpoints(turn);
-      if (turn.user == user_ && turn.is_final() &&
+      if (counts && turn.is_final() &&
           !take({index, turn, first_message, gone, entry.left ? entry.left->items : gone_items{}, first_part, settings_.for_turns(),
                  entry.left && entry.left->leaves.contains(static_cast<std::uint16_t>(first_message)), has_journals_, level_ >= storage::level_of_outcomes}))
         return false;
@@ -96,6 +100,20 @@ private:
     for (const auto& turn : entry.turns)
       if (turn.letter && turn.letter->call.bot == bot_ && turn.letter->call.actor == user_)
         failed_callees_[turn.letter->call.number] = turn.user;
+  }
+
+  /// Apply has redacted an operator's turn at once if it has refused it.
+  bool take_order(log_index index, const entry_content& entry, const bot_turn& turn) {
+    const auto items = entry.left ? entry.left->items : gone_items{};
+    if (turn.user != user_ || (items.contains(0) && items.at(0) == index))
+      return true;
+    const found_turn found{.index = index, .turn = turn, .gone = items.contains(0), .items = items, .first_part = 1, .config = {}};
+    if (std::get<timers::operator_order>(turn.cause.timer.purpose()).is_call) {
+      remember_effects(found);
+      return true;
+    }
+    last_edit_ = turn.number;
+    return take(found);
   }
 
   /// A later deployment of a removed bot begins without state.
@@ -171,6 +189,8 @@ private:
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_pruned(txn, found.index))
       out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
     const bool whole = has_results && add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
+    if (cause.timer.is_operator_call() && found.turn.marks.resumes)  // the node has answered that signal
+      std::erase(out.result.mail, bots::receipt_of_signal(find_parked_tell(cause.timer, remembered_rows()).mail));
     remove_delay(found.turn, out.result);
     out.request.begun = false;  // without it, no effect runs
     without_handler_ += found.turn.seed == seed_without_handler ? 1 : 0;
@@ -195,6 +215,12 @@ private:
     for (const auto& audience : turn.audiences)
       if (audience.message < out.result.messages.size())
         out.result.messages[audience.message].audience = audience.people;
+    for (const auto& row : turn.rows)
+      if (const auto mark = find_subject_mark(row); mark && mark->message && *mark->message < out.result.messages.size()) {
+        auto& sent = out.result.messages[*mark->message];
+        sent.to = mark->subject;
+        sent.thread = sent.thread.raw == sent.to.raw ? link{} : sent.thread;
+      }
     for (const auto& mail : turn.mail)
       if (auto sent = sent_mail(txn, bot_, mail); !is_marker(sent))
         out.result.mail.push_back(std::move(sent));
@@ -229,14 +255,19 @@ private:
     return found == letters_.end() ? std::nullopt : std::optional{found->second};
   }
 
-  /// False: a step is gone.
-  bool add_journal(const bot_turn& turn, bots::turn_request& to) const {
-    const auto txn = store_.read();
-    const row_scan rows = [&](const std::string& from, const auto& visit) {
+  row_scan remembered_rows() const {
+    return [this](const std::string& from, const auto& visit) {
+      const auto txn = store_.read();
       for (auto next = rows_.lower_bound(from); next != rows_.end(); ++next)
         if (const auto& row = next->second; !storage::is_erased(txn, row.about) && !visit({row.key, row.about, {row.value.json, row.value.data}}))
           return;
     };
+  }
+
+  /// False: a step is gone.
+  bool add_journal(const bot_turn& turn, bots::turn_request& to) const {
+    const auto txn = store_.read();
+    const auto rows = remembered_rows();
     if (turn.cause.timer.is<timers::delayed_tell>()) {
       const auto& mail = to.cause.emplace<bots::actor_mail>(find_parked_tell(turn.cause.timer, rows).mail);
       if (mail.type.empty() || storage::is_erased(txn, mail.about))
@@ -359,6 +390,11 @@ private:
     const auto kept = storage::follow_turn(work_, turn, retried_by(turn));
     if (turn.what == bot_turn::outcome::set_aside && turn.cause.letter == 0)
       letters_.emplace_back(turn.cause, kept);
+    remember_effects(found);
+  }
+
+  void remember_effects(const found_turn& found) {
+    const auto& turn = found.turn;
     for (std::size_t i = 0; i < turn.rows.size(); ++i)
       if (found.lacks(turn.mail.size() + i) || turn.rows[i].value.data.empty() || is_checkpoint_key(turn.rows[i].key))
         rows_.erase(turn.rows[i].key);
@@ -381,7 +417,7 @@ private:
   const std::function<bool(const past_turn&)>& visit_;
   log_index front_, counted_at_{};
   std::map<std::string, std::pair<std::uint64_t, bot_row_change>> checkpoints_;  // by key, with the number of their turn
-  std::uint64_t epoch_ = 0, counted_ = 0, without_handler_ = 0;
+  std::uint64_t epoch_ = 0, counted_ = 0, last_edit_ = 0, without_handler_ = 0;
   std::optional<found_turn> newest_;
   bot_memory memory_;  // never "what the views say": they are newer
   std::map<std::pair<timer_name, wall_ms>, bytes> payloads_;

@@ -23,6 +23,7 @@
 #include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
+#include "storage/views/subjects.hpp"
 
 #include <algorithm>
 
@@ -58,6 +59,10 @@ bot_party stored_bot::party(const permalink& bot, const permalink& user) { retur
 
 
 bool stored_bot::is_erased(const permalink& user) { return storage::is_erased(store_.read(), user); }
+
+bool stored_bot::is_being_erased(const permalink& user) { return storage::is_being_erased(store_.read(), user); }
+
+permalink stored_bot::recipient_for(const permalink& id) { return storage::recipient_for(store_.read(), id); }
 
 status stored_bot::check_request(const bots::program_manifest& program, const permalink& client, std::string_view actor, std::string_view type) {
   return check_client_access(store_.read(), who_, program, client, {.actor = actor, .name = type, .is_type = true});

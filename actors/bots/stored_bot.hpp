@@ -39,6 +39,8 @@ public:
   std::optional<bot_standing> bot_named(const std::string& name) override;
   bot_party party(const permalink& bot, const permalink& user) override;
   bool is_erased(const permalink& user) override;
+  bool is_being_erased(const permalink& user) override;
+  permalink recipient_for(const permalink& id) override;
   bool is_cancelled_by_erasure(const permalink& user) override;
   bool is_cancelled_through_caller(const open_call& call) override;
   bool outlasts_erasure(const open_call& call, const storage::bot_user_key& callee) override;

@@ -30,6 +30,10 @@ struct news_reader {
       out.inboxes.push_back(what.user);
     out.retried_letter = what.what == bot_order_given::kind::retry ? what.number : 0;
   }
+  void operator()(const committed_content& what) const {
+    if (what.is_of_operator())
+      out.identities.push_back(what.bot);
+  }
   void operator()(const watch_grant& what) const { out.identities.push_back(what.watcher); }
   void operator()(const roster_change& what) const {
     if (what.what == roster_change::kind::ban)

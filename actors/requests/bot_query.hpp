@@ -18,6 +18,7 @@ struct bot_query {
   /// A client reaches only what is open to it. Clients also have a queue of their own, so they cannot crowd out turns
   /// and operators.
   bool is_from_client = false;
+  permalink subject{}; ///< of the asker, which the handler sees in its place
 };
 
 struct query_outcome {

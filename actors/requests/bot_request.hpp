@@ -7,11 +7,19 @@
 
 namespace signet {
 
+inline bots::text_map trace_headers(const trace_context& trace, const std::string& tracestate) {
+  bots::text_map out{{"traceparent", to_traceparent(trace)}};
+  if (!tracestate.empty())
+    out.emplace("tracestate", tracestate);
+  return out;
+}
+
 struct fetch_for_bot {
   std::uint64_t id = 0;
   bots::http_wanted wanted;
   std::optional<request_progress> progress{}; ///< of an earlier attempt
   trace_context trace{};
+  std::string tracestate{};
 };
 
 struct bot_fetched {

@@ -13,7 +13,6 @@ namespace signet {
 inline constexpr std::uint32_t level_of_named_clients = 5;
 
 /// A binding is a setting without a value, named "client NAME=PERMALINK".
-inline constexpr std::string_view client_grant = "client ";
 std::string grant_of_client(std::string_view name, const permalink& who);
 
 /// Fails with not_found if no client may do that, and with not_authorized if only others may.

@@ -2,6 +2,7 @@
 
 #include "actors/requests/bot_query.hpp"
 #include "actors/session/request_context.hpp"
+#include "messages/entries/subjects.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/roster.hpp"
 
@@ -34,6 +35,12 @@ void handle_query_request(request_context& context, const client_request& reques
                   .asker = request.who,
                   .text = text_or("text", ""),
                   .is_from_client = true};
+  if (request.has("subject")) {
+    const auto subject = subject_id(request.who, json_fields::text(request.fields, "subject"));
+    if (!subject)
+      throw json_fields::wrong_field{"subject"};
+    query.subject = *subject;
+  }
   if (!context.admit(context.lookups, request, query_cost))
     return;
   // The session of such an identity is about to be closed.

@@ -55,6 +55,8 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
   client_request::json out{{"index", value(storage::read_applied(txn).index)},
                            {"inbox_end", value(storage::read_inbox_head(txn, request.who))}};
   out["time_ms"] = value(now);
+  if (request.has("erased"))
+    out["erasures"] = txn.count(storage::table::tombstones::ref);
   out["acknowledged"] = value(storage::read_cursor(txn, request.who, request.device));
   out["inbox_read"] = value(furthest_cursor(txn, request.who));
   out["read_ttl_s"] = storage::read_retention(txn).rules.read;

@@ -8,6 +8,8 @@
 
 namespace signet {
 
+struct admin_exchange;
+
 struct request_context {
   /// Above the rate of batches, since a client asks before each.
   static constexpr double lookups_per_second = 4'000;
@@ -19,6 +21,9 @@ struct request_context {
   token_bucket account_writes{2, 20};
   token_bucket push_changes{1, 10};
   token_bucket signals{100, 1'000};
+  token_bucket subject_erasures{10, 100};
+  token_bucket admin_refusals{1, 10};
+  std::shared_ptr<admin_exchange> admin{}; ///< the newest one
 
   /// Takes `cost` tokens. False: there are too few, and the request has been answered with `rate_limited`.
   bool admit(token_bucket& rate, const client_request& request, std::size_t cost = 1) const {

@@ -38,6 +38,8 @@ request_handler handle_query_request;
 request_handler handle_actor_request;
 request_handler handle_progress_request;
 request_handler handle_push_request;
+request_handler handle_subject_request;
+request_handler handle_admin_request;
 
 inline constexpr request_topic request_topics[] = {
     {"signet/v1/readers", 2, flow_control::credit, handle_readers_request},
@@ -49,6 +51,8 @@ inline constexpr request_topic request_topics[] = {
     {"signet/v1/actor", 4, flow_control::credit, handle_actor_request},
     {"signet/v1/progress", 4, flow_control::credit, handle_progress_request},
     {"signet/v1/push", 4, flow_control::credit, handle_push_request},
+    {"signet/v1/subject", 5, flow_control::credit, handle_subject_request},
+    {"signet/v1/admin", 5, flow_control::credit, handle_admin_request},
 };
 
 } // namespace signet

@@ -21,6 +21,7 @@ class push_service;
 
 class admission;
 class query_service_handle;
+class remote_command_handle;
 class signing_key;
 namespace storage {
 class environment;
@@ -47,6 +48,7 @@ struct session_services {
   std::shared_ptr<signal_board> signals = std::make_shared<signal_board>();
   std::shared_ptr<file_service_handle> files = std::make_shared<file_service_handle>();
   std::shared_ptr<query_service_handle> queries;  ///< null: this node answers none
+  std::shared_ptr<remote_command_handle> commands;  ///< null: this node takes none
   std::shared_ptr<push_service> push;             ///< null: Web Push is off
   clock_source* clock = &system_clock();
   std::function<wall_ms()> doubted_time{};  ///< see session_reads; thread-safe

@@ -12,9 +12,15 @@
 
 namespace signet {
 
+struct span_collector {
+  std::string url;
+  std::string headers_file; ///< a line NAME: VALUE for each; it is read for every request
+  std::string ca_file;
+};
+
 class span_exporter {
 public:
-  span_exporter(const storage::environment& store, std::string url, const std::atomic<bool>& stopping);
+  span_exporter(const storage::environment& store, span_collector to, const std::atomic<bool>& stopping);
   /// Sends at most one batch, and returns the pause before the next call.
   std::chrono::microseconds poll(bool leads);
 
@@ -26,12 +32,12 @@ private:
   void warn(const std::string& reason);
 
   const storage::environment& store_;
-  std::string url_;
+  span_collector to_;
   const std::atomic<bool>& stopping_;
   net::curl_handle handle_ = net::make_curl_handle();
   log_index exported_{};
   bool has_led_ = false;
-  std::chrono::seconds backoff_{};
+  std::chrono::seconds backoff_{}, retry_after_{};
   std::chrono::steady_clock::time_point next_warning_{};
 };
 

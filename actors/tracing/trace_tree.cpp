@@ -79,17 +79,31 @@ void mark_missing_ends(const storage::read_txn& txn, const trace_filter& filter,
   }
 }
 
+/// False: no turn remains.
+bool hide_other_bots(std::vector<traced_turn>& turns, const std::function<bool(const permalink&)>& shows) {
+  for (auto& each : turns)
+    if (!shows(each.bot)) {
+      each.row = gap_row("a turn of a bot that is not granted", each.row.time_ms);
+      each.results.clear();
+      each.is_open = false;
+    }
+  return std::ranges::any_of(turns, shows, &traced_turn::bot);
+}
+
 } // namespace
 
 result<admin::invocations::trace_tree> build_trace_tree(const storage::read_txn& txn,
-                                                        admin::invocations::trace_search found) {
+                                                        admin::invocations::trace_search found,
+                                                        const std::function<bool(const permalink& bot)>& shows) {
   const auto filter = trace_filter::parse(found.id);
   if (!filter)
     return std::unexpected(filter.error());
   if (found.records.size() > trace_records_max)
     return fail(ec::too_large, "a trace has at most " + std::to_string(trace_records_max) + " records");
   add_newer_records(txn, *filter, found);
-  const auto turns = read_traced_turns(txn, *filter, found);
+  auto turns = read_traced_turns(txn, *filter, found);
+  if (shows && !hide_other_bots(turns.all, shows))
+    return fail(ec::not_found, "the log has no turn of this trace by a bot that is granted to this identity");
   if (turns.all.empty())
     return fail(ec::not_found, "the log has no turn of this trace: no bot has handled the message yet, it was handled "
                                "before the upgrade to release 0.4.0, or retention has removed its turns");

@@ -6,7 +6,9 @@
 
 namespace signet {
 
+/// With `shows`, a turn of any other bot is only a gap.
 result<admin::invocations::trace_tree> build_trace_tree(const storage::read_txn& txn,
-                                                        admin::invocations::trace_search found);
+                                                        admin::invocations::trace_search found,
+                                                        const std::function<bool(const permalink& bot)>& shows = {});
 
 } // namespace signet

@@ -246,7 +246,7 @@ std::string label_of_timer(const timer_name& timer) {
   if (timer.is_of_step())
     return "result of a step";
   if (timer.is<timers::delayed_tell>())
-    return "delayed tell";
+    return timer.is_operator_call() ? "call of an operator" : "delayed tell";
   return timer.is_of_node() ? "end of a sleep or timeout" : "timer " + timer.stored();
 }
 

@@ -15,17 +15,6 @@ std::string text_or(json_fields& fields, const char* name, const char* usual = "
   return found ? *found : usual;
 }
 
-text_map texts_in(json_fields& fields, const char* name) {
-  text_map out;
-  if (const auto* object = fields.find(name)) {
-    if (!object->is_object() || !std::all_of(object->begin(), object->end(), std::mem_fn(&json::is_string)))
-      fields.refuse(name, "is no object of texts");
-    for (const auto& item : object->items())
-      out.emplace(item.key(), item.value().get<std::string>());
-  }
-  return out;
-}
-
 json http_to_json(const http_wanted& wanted) {
   const auto& request = wanted.request;
   json out{{"name", wanted.name},      {"key", wanted.key},          {"url", request.url},
@@ -77,6 +66,17 @@ failure_rule rule_from_json(const json& value) {
 }
 
 } // namespace
+
+text_map texts_in(json_fields& fields, const char* name) {
+  text_map out;
+  if (const auto* object = fields.find(name)) {
+    if (!object->is_object() || !std::all_of(object->begin(), object->end(), std::mem_fn(&json::is_string)))
+      fields.refuse(name, "is no object of texts");
+    for (const auto& item : object->items())
+      out.emplace(item.key(), item.value().get<std::string>());
+  }
+  return out;
+}
 
 json state_to_json(const state_value& state) {
   if (state.data.empty())

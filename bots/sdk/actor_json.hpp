@@ -17,6 +17,9 @@ void each(const json* list, const char* name, F&& take) {
     take(item);
 }
 
+/// Empty if the field is absent.
+text_map texts_in(json_fields& fields, const char* name);
+
 json state_to_json(const state_value& state);
 state_value state_from_json(const json& value);
 

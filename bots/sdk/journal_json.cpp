@@ -211,6 +211,8 @@ json step_request_to_json(const turn_request& request) {
   if (request.stop)
     return out;
   out["step"] = request.step.value();
+  if (!request.trace.empty())
+    out["trace"] = request.trace;
   write_actor_fields(out, request);
   write_journal_fields(out, request);
   return out;
@@ -222,6 +224,7 @@ bool read_step_request(json_fields& from, turn_request& request) {
   if (request.stop || !step)
     return request.stop;
   request.step = static_cast<std::uint32_t>(*step);
+  request.trace = texts_in(from, "trace");
   read_actor_fields(from, request);
   read_journal_fields(from, request);
   return true;

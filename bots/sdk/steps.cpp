@@ -83,6 +83,12 @@ void context::progress(std::string_view text) const {
   }
 }
 
+text_map context::trace_headers() const {
+  if (!is_in_step())
+    throw error{"c.trace_headers works only in the function of a step; c.http passes on the trace by itself"};
+  return request_of_step().trace;
+}
+
 void context::prepare_step(std::string_view name, const step_options& options,
                            std::function<parcel(const std::string&, const std::stop_token&)> work) {
   parts_.need_journal("c.run");

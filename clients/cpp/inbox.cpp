@@ -37,6 +37,7 @@ clients::message to_public(const delivered_message& from, const opened_message& 
   out.type = opened.contents.type;
   out.content_type = opened.contents.content_type;
   out.reply_to = opened.contents.reply_to.is_zero() ? "" : opened.contents.reply_to.hex();
+  out.thread = opened.contents.thread.is_zero() ? "" : opened.contents.thread.hex();
   const auto file = opened.attachment();
   out.body = file ? std::string_view{file->text} : as_text(opened.contents.body);
   if (file)

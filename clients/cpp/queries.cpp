@@ -23,8 +23,10 @@ status validate_query(const std::string& name, const std::string& text, const st
 }
 
 result<query_reply> query_bot(client& node, const permalink& bot, const std::string& name, const std::string& text,
-                              const std::string& actor) {
+                              const std::string& actor, const std::optional<std::string>& subject) {
   nlohmann::json request{{"bot", bot.hex()}, {"name", name}, {"text", text}};
+  if (subject)
+    request["subject"] = *subject;
   if (!actor.empty())
     request["actor"] = actor;
   const auto answer = node.ask_json("query", request);

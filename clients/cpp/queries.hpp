@@ -17,7 +17,7 @@ status validate_query(const std::string& name, const std::string& text, const st
 /// Errors: not_found (the bot, the kind of actor or an open query), not_authorized (it is open only to others),
 /// overloaded.
 result<query_reply> query_bot(client& node, const permalink& bot, const std::string& name, const std::string& text,
-                              const std::string& actor);
+                              const std::string& actor, const std::optional<std::string>& subject = {});
 
 class failover_connection;
 /// The same at any node that can be reached.

@@ -15,6 +15,7 @@ received without_contents(const received& from) {
   message.time = from.message.time;
   message.type = from.message.type;
   message.reply_to = from.message.reply_to;
+  message.thread = from.message.thread;
   message.unreadable = from.message.unreadable;
   return out;
 }

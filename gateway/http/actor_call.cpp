@@ -29,6 +29,15 @@ actor_outcome outcome_in(const std::string& reply_json) {
           reply.type != "text"};
 }
 
+/// W3C Trace Context: a long list loses its last members, and an invalid one does not fail the request.
+std::optional<std::string> passable_tracestate(std::string text) {
+  if (text.size() > tracestate_bytes_max)
+    text.resize(text.rfind(',', tracestate_bytes_max) == std::string::npos ? 0 : text.rfind(',', tracestate_bytes_max));
+  std::ranges::replace(text, '\t', ' ');
+  const bool is_valid = !text.empty() && std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+  return is_valid ? std::optional{text} : std::nullopt;
+}
+
 /// A reply that was stored when it arrived may still be in the inbox.
 void acknowledge_stored_reply(const exchange& at, const send_answer& answer) {
   if (answer.fresh || answer.sent.reply.empty())
@@ -61,8 +70,10 @@ status read_actor_request(const exchange& at, actor_request& into) {
       break;
     into.body += as_text(*part);
   }
-  if (const auto trace = parse_traceparent(at.request.header("traceparent")))
+  if (const auto trace = parse_traceparent(at.request.header("traceparent"))) {
     into.traceparent = to_traceparent(*trace);
+    into.tracestate = passable_tracestate(at.request.header("tracestate"));
+  }
   return check_actor_request(into);
 }
 

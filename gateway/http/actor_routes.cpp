@@ -4,6 +4,7 @@
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/http/actor_call.hpp"
 #include "gateway/http/open_requests.hpp"
+#include "messages/entries/subjects.hpp"
 #include "messages/util/actor_keys.hpp"
 
 namespace signet::gateway {
@@ -18,14 +19,21 @@ result<actor_call> find_addressed_actor(const exchange& at, std::string type) {
   });
 }
 
+void read_subject(const exchange& at, actor_request& into) {
+  if (const std::string name{subject_header}; at.request.headers.contains(name))
+    into.subject = at.request.header(name);
+}
+
 status add_idempotency_key(const exchange& at, actor_call& to) {
   if (!at.request.headers.contains("idempotency-key"))
     return {};
   return parse_idempotency_key(at.request.header("idempotency-key")).transform([&](const std::string& key) {
     const auto& account = *at.user.config;
-    to.key = idempotency_key(account, key,
-                             keyed_hash(account, "actor request",
-                                        {as_text(to.bot.view()), to.request.actor, to.request.type, to.request.body}));
+    auto fingerprint = keyed_hash(account, "actor request",
+                                  {as_text(to.bot.view()), to.request.actor, to.request.type, to.request.body});
+    if (to.request.subject)
+      fingerprint = keyed_hash(account, "request of a subject", {as_text(fingerprint.view()), *to.request.subject});
+    to.key = idempotency_key(account, key, fingerprint);
   });
 }
 
@@ -56,6 +64,7 @@ status send_to_actor(const exchange& at, const std::string&) {
   if (call->request.confirm) // status 200 then always means that the handler has replied
     call->wait = std::max<std::chrono::seconds>(*wait, std::chrono::seconds{1});
   call->is_kept_open = call->request.confirm;
+  read_subject(at, call->request);
   return read_actor_request(at, call->request)
       .and_then([&] { return add_idempotency_key(at, *call); })
       .and_then([&] {
@@ -88,14 +97,15 @@ status cancel_request(const exchange& at, const std::string& action) {
 }
 
 status query_actor(const exchange& at, const std::string& name) {
-  const auto call = at.request.allow_parameters({"text"}).and_then([&] { return find_addressed_actor(at, name); });
+  auto call = at.request.allow_parameters({"text"}).and_then([&] { return find_addressed_actor(at, name); });
   if (!call)
     return std::unexpected(call.error());
+  read_subject(at, call->request);
   const auto text = at.request.parameter("text");
   const auto& actor = call->request.actor;
   result<client_core::query_reply> reply;
   const auto ask = [&](client_core::client& node) {
-    reply = client_core::query_bot(node, call->bot, name, text, actor);
+    reply = client_core::query_bot(node, call->bot, name, text, actor, call->request.subject);
     return is_answer_of_node(reply) ? status{} : std::unexpected(reply.error());
   };
   return check_actor_request(call->request)

@@ -83,8 +83,11 @@ status send_to_actor(const exchange& at, const std::string&);
 status fetch_request(const exchange& at, const std::string& id);
 status cancel_request(const exchange& at, const std::string& action);
 status query_actor(const exchange& at, const std::string& name);
+status erase_subject(const exchange& at, const std::string& name);
 /// The secret must belong to a hook of the account.
 status take_hook(const exchange& at, const std::string& secret);
 status take_callback(const exchange& at, const std::string& token);
+/// A browser gets a page. Nobody has logged in, so the cause of an outage is not shown.
+void refuse_callback(http_connection& connection, const http_request& request, error why);
 
 } // namespace signet::gateway

@@ -25,6 +25,8 @@ struct problem_details {
 
 std::string title_of(unsigned status) { return std::string{http::obsolete_reason(http::int_to_status(status))}; }
 
+} // namespace
+
 unsigned http_status_for(ec code) {
   switch (code) {
     case ec::malformed:
@@ -46,8 +48,6 @@ unsigned http_status_for(ec code) {
     default: return 500;
   }
 }
-
-} // namespace
 
 struct http_connection::parser final : http::basic_parser<true> {
   using text = boost::beast::string_view;

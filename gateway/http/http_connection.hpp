@@ -60,4 +60,6 @@ private:
   bool is_head_ = false, stays_open_ = true, owes_continue_ = false, is_first_ = true;
 };
 
+unsigned http_status_for(ec code);
+
 } // namespace signet::gateway

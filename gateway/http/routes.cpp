@@ -18,14 +18,15 @@ struct account_route {
   std::size_t arguments;
   route_handler answer;
 };
-constexpr std::array<account_route, 8> account_routes{{{"POST", "messages", 1, send_message},
+constexpr std::array<account_route, 9> account_routes{{{"POST", "messages", 1, send_message},
                                                        {"GET", "inbox", 0, read_inbox},
                                                        {"DELETE", "inbox", 1, acknowledge_messages},
                                                        {"GET", "files", 1, download_file},
                                                        {"POST", "actors", 3, send_to_actor},
                                                        {"GET", "actors", 4, fetch_request},
                                                        {"POST", "actors", 5, cancel_request},
-                                                       {"GET", "queries", 4, query_actor}}};
+                                                       {"GET", "queries", 4, query_actor},
+                                                       {"DELETE", "subjects", 1, erase_subject}}};
 
 /// Answers with 405 otherwise.
 bool has_method(http_connection& connection, const http_request& request, std::string_view method) {
@@ -34,6 +35,12 @@ bool has_method(http_connection& connection, const http_request& request, std::s
   const std::string allowed{method == "GET" ? "GET, HEAD" : method};
   connection.respond_with_problem(405, {ec::malformed, "this path takes " + allowed}, {{"Allow", allowed}});
   return false;
+}
+
+bool is_of_callback(const http_request& request) { return !request.path.empty() && request.path[0] == "callbacks"; }
+
+void refuse_request(http_connection& connection, const http_request& request, const error& why) {
+  is_of_callback(request) ? refuse_callback(connection, request, why) : connection.respond_with_problem(why);
 }
 
 /// Returns false if there is no such route.
@@ -97,7 +104,7 @@ void answer_for_account(route_handler answer, const exchange& at) {
   if (answer == take_hook) // its sender is a provider, who tells the operator nothing
     log_warning("hook_refused", log_field("account", at.user.config->name),
                 log_field("reason", reason_of(answered.error())));
-  at.connection.respond_with_problem(answered.error());
+  refuse_request(at.connection, at.request, answered.error());
 }
 
 /// For hooks and callbacks, whose URL is the credential. Returns false if there is no such route.
@@ -113,7 +120,8 @@ bool answer_secret_url(const route_services& with, http_connection& connection, 
   user.config = user.handle ? user.handle->config() : nullptr;
   if (!user.config ||
       (is_hook ? find_hook(*user.config, path[2]) == nullptr : user.config->settings.callbacks != true)) {
-    connection.respond_with_problem(
+    refuse_request(
+        connection, request,
         {ec::not_found, is_hook ? "there is no such hook; signet gateway hook makes a new URL"
                                 : "there is no such account with callbacks; see signet gateway set --callbacks"});
     return true;
@@ -129,7 +137,7 @@ bool answer_secret_url(const route_services& with, http_connection& connection, 
 void answer_request(const route_services& with, http_connection& connection, const http_request& request,
                     const http_server::client& from) {
   if (!with.shared.disk->is_current())
-    return connection.respond_with_problem({ec::unavailable, "the gateway has lost the cluster; try again"});
+    return refuse_request(connection, request, {ec::unavailable, "the gateway has lost the cluster; try again"});
   if (answer_without_login(with, connection, request) || answer_secret_url(with, connection, request, from))
     return;
   const auto& path = request.path;
@@ -137,8 +145,8 @@ void answer_request(const route_services& with, http_connection& connection, con
     return path.size() == 2 + each.arguments && path[0] == "v1" && path[1] == each.collection;
   });
   if (route == account_routes.end())
-    return connection.respond_with_problem(
-        {ec::not_found, "there is no such path; GET /openapi.json describes them all"});
+    return refuse_request(connection, request,
+                          {ec::not_found, "there is no such path; GET /openapi.json describes them all"});
   const auto user =
       has_method(connection, request, route->method) ? log_in(with, connection, request, from.address) : std::nullopt;
   if (!user)

@@ -25,10 +25,10 @@ result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& p
 } // namespace
 
 void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
-  at.shared.disk->write(
-      [account = at.user.config->id, name = key.name,
-       stored = stored_reply{id_text(reply.id), reply.author, reply.local_expiry(in({}), system_clock().wall()), json}](
-          storage::write_txn& txn) { put_reply(txn, account, name, stored); });
+  at.shared.disk->write([account = at.user.config->id, name = key.name,
+                         stored = stored_reply{id_text(reply.id), person_of_reply(*at.user.config, reply),
+                                               reply.local_expiry(in({}), system_clock().wall()), json}](
+                            storage::write_txn& txn) { put_reply(txn, account, name, stored); });
 }
 
 bool is_key_known(const exchange& at, const std::string& name) {

@@ -56,11 +56,11 @@ status lookup_pool::run(const account_config& account, const std::function<statu
   return done;
 }
 
-status lookup_pool::ask_about_actor(const account_config& account, const nlohmann::json& request,
-                                    client_core::deadline fresh_at) {
+status lookup_pool::ask(const account_config& account, const char* topic, const nlohmann::json& request,
+                        client_core::deadline fresh_at) {
   status answer;
   const auto ask = [&](client_core::client& node) {
-    answer = node.ask_json("actor", request).transform([](const auto&) {});
+    answer = node.ask_json(topic, request).transform([](const auto&) {});
     return is_answer_of_node(answer) ? status{} : answer;
   };
   const auto asked = run(account, ask, fresh_at);
@@ -74,20 +74,27 @@ status lookup_pool::check_open(const account_config& account, const permalink& b
   nlohmann::json request{{"bot", bot.hex()}, {"kind", kind}, {"name", name}};
   if (is_type)
     request["is_type"] = true;
-  return ask_about_actor(account, request).transform([&] {
+  return ask(account, "actor", request).transform([&] {
     const std::lock_guard lock{mutex_};
     open_.emplace(account.id, bot, kind, name, is_type);
   });
 }
 
-/// A service may use the callback before a follower has applied the turn that made it, and does not repeat a refused
-/// request. So only a node that has caught up may refuse.
-status lookup_pool::check_callback(const account_config& account, const permalink& bot, const std::string& token) {
+status lookup_pool::ask_until_current(const account_config& account, const char* topic, const nlohmann::json& request) {
   const auto arrived = client_core::in({});
-  const nlohmann::json request{{"bot", bot.hex()}, {"callback", token}};
-  if (auto open = ask_about_actor(account, request); open || open.error().code != ec::not_found)
-    return open;
-  return ask_about_actor(account, request, arrived);
+  if (auto answer = ask(account, topic, request); answer || answer.error().code != ec::not_found)
+    return answer;
+  return ask(account, topic, request, arrived);
+}
+
+/// A service may use the callback before a follower has applied the turn that made it, and does not repeat a refused
+/// request.
+status lookup_pool::check_callback(const account_config& account, const permalink& bot, const std::string& token) {
+  return ask_until_current(account, "actor", {{"bot", bot.hex()}, {"callback", token}});
+}
+
+status lookup_pool::erase_subject(const account_config& account, const std::string& name) {
+  return ask_until_current(account, "subject", {{"erase", name}});
 }
 
 void lookup_pool::close_idle() {

@@ -30,6 +30,8 @@ public:
                     const std::string& name, bool is_type);
   /// not_found: it is unknown, used or expired.
   status check_callback(const account_config& account, const permalink& bot, const std::string& token);
+  /// Returns when the erasure is durable. not_found: no request of the account has named this subject.
+  status erase_subject(const account_config& account, const std::string& name);
   /// Call it every second.
   void close_idle();
 
@@ -42,8 +44,10 @@ private:
   /// If the result is null or older than `fresh_at`, the caller opens a connection.
   result<std::unique_ptr<account_connection>> acquire(const account_id& account, client_core::deadline fresh_at);
   void release(const account_id& account, std::unique_ptr<account_connection> connection);
-  status ask_about_actor(const account_config& account, const nlohmann::json& request,
-                         client_core::deadline fresh_at = {});
+  status ask(const account_config& account, const char* topic, const nlohmann::json& request,
+             client_core::deadline fresh_at = {});
+  /// Only a node that has caught up may answer not_found.
+  status ask_until_current(const account_config& account, const char* topic, const nlohmann::json& request);
 
   const node_access& access_;
   std::mutex mutex_;

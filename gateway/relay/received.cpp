@@ -2,6 +2,7 @@
 
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/accounts/topic_rules.hpp"
+#include "messages/entries/subjects.hpp"
 #include "messages/envelope/data_key.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "messages/seams.hpp"
@@ -48,6 +49,12 @@ std::optional<message_id> parse_message_id(std::string_view text) {
   return parsed ? std::optional{message_id{*parsed, inbox_position{position}}} : std::nullopt;
 }
 
+permalink person_of_reply(const account_config& account, const received& reply) {
+  const auto subject = permalink::parse(reply.message.thread);
+  return subject && is_subject_of(permalink::parse(account.settings.permalink).value(), *subject) ? *subject
+                                                                                                  : reply.author;
+}
+
 std::string topic_of(const account_config& account, const received& message) {
   return message.message.unreadable.empty() ? topic_for(account, message.author, message.from, message.message.type)
                                             : std::string{unreadable_topic};
@@ -75,6 +82,8 @@ std::string message_json(const account_config& account, const received& what) {
     out["content_type"] = message.content_type;
   if (!message.reply_to.empty())
     out["reply_to"] = message.reply_to;
+  if (person_of_reply(account, what) != what.author)
+    out["subject"] = message.thread;
   if (mqtt::is_utf8(message.body))
     out["text"] = message.body;
   else

@@ -28,6 +28,8 @@ struct received {
 };
 using received_ptr = std::shared_ptr<const received>;
 
+/// With whom a stored copy of it is erased: the subject to whom it is addressed, or else its author.
+permalink person_of_reply(const account_config& account, const received& reply);
 /// On which MQTT clients get it.
 std::string topic_of(const account_config& account, const received& message);
 /// One line. A message that has expired by now has no contents.

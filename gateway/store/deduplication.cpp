@@ -94,6 +94,10 @@ std::string request_key_name(const account_config& account, const permalink& bot
   return header_kind + std::string{as_text(hashed.view())};
 }
 
+std::string callback_key_name(const account_config& account, std::string_view token) {
+  return header_kind + std::string{as_text(keyed_hash(account, "answered callback", {token}).view())};
+}
+
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key) {
   std::string out{as_text(big_endian(submission))};
   if (key)

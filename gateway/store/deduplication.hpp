@@ -33,6 +33,9 @@ deduplication_key refusal_key(const account_config& account, std::uint64_t numbe
 /// With a fingerprint of zero, nobody can ask, and the reply is discarded.
 std::string request_key_name(const account_config& account, const permalink& bot, const link& request);
 
+/// The name under which it is remembered that a callback was answered.
+std::string callback_key_name(const account_config& account, std::string_view token);
+
 std::string make_tag(std::uint64_t submission, const std::optional<deduplication_key>& key);
 std::uint64_t submission_in(std::string_view tag);
 std::optional<deduplication_key> key_in(std::string_view tag);
@@ -44,7 +47,7 @@ void put_key(storage::write_txn& txn, const account_id& account, const std::stri
 
 struct stored_reply {
   std::string id;
-  permalink author;
+  permalink author;  ///< or the subject to whom it is addressed
   wall_ms expires{}; ///< 0: with its key
   std::string json;
 };

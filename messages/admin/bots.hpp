@@ -254,19 +254,6 @@ struct actor_page {
   SIGNET_JSON_FIELDS(actors, after)
 };
 
-/// A message, a mail or a timer. Its body is `text` if that is UTF-8. It has neither field if the body is not stored.
-struct payload {
-  std::string kind{}, type{};
-  std::optional<std::string> text{}, base64url{};
-  SIGNET_JSON_FIELDS(kind, type, text, base64url)
-};
-
-struct invocation_contents {
-  nullable<payload> input{};      ///< null: its first turn was not found
-  std::vector<payload> results{}; ///< the answers and replies of its first and last turn
-  SIGNET_JSON_FIELDS(input, results)
-};
-
 /// Secrets are not included.
 struct configuration {
   std::map<std::string, std::string> settings{};
@@ -313,8 +300,6 @@ inline constexpr endpoint<tail_request, log_lines> tail{path, "tail"};
 inline constexpr endpoint<conversation_request, conversation_state> conversation{path, "conversation"};
 /// At most 100 in one answer.
 inline constexpr endpoint<dead_letters_request, std::vector<dead_letter>> dead_letters{path, "dead-letters"};
-/// Of the finished invocation `record`. It is not a part of /invocations, because a console link shows no contents.
-inline constexpr endpoint<invocations::show_request, invocation_contents> contents{path, "contents"};
 /// A part of the program that runs.
 inline constexpr endpoint<program_request, program_chunk> program{path, "program"};
 inline constexpr endpoint<actors_request, actor_page> actors{path, "actors"};

@@ -41,6 +41,10 @@ struct refusal {
   SIGNET_JSON_FIELDS(error, code, context)
 };
 
+inline refusal refusal_of(const error& why) {
+  return {std::string{name(why.code)}, static_cast<std::uint32_t>(why.code), why.context};
+}
+
 /// Something that an operator has to look after, and the first step.
 struct advice {
   std::string what{}, next{};

@@ -82,7 +82,8 @@ struct details {
   std::uint64_t earlier_events{}; ///< that `journal` omits
   std::vector<journal_event> journal{};
   std::optional<letter_choices> choices{};
-  SIGNET_JSON_FIELDS(now_ms, invocation, earlier_events, journal, choices)
+  std::optional<std::uint64_t> current_release{}; ///< if the invocation is pinned to another one
+  SIGNET_JSON_FIELDS(now_ms, invocation, earlier_events, journal, choices, current_release)
 };
 
 struct actor_entry {
@@ -94,6 +95,27 @@ struct actor_page {
   std::vector<actor_entry> actors{};
   nullable<std::string> after{};
   SIGNET_JSON_FIELDS(actors, after)
+};
+
+/// A message, a mail or a timer. Its body is `text` if that is UTF-8. It has neither field if the body is not stored.
+struct payload {
+  std::string kind{}, type{};
+  std::optional<std::string> text{}, base64url{};
+  SIGNET_JSON_FIELDS(kind, type, text, base64url)
+};
+
+struct invocation_contents {
+  nullable<payload> input{};      ///< null: its first turn was not found
+  std::vector<payload> results{}; ///< the answers and replies of its first and last turn
+  SIGNET_JSON_FIELDS(input, results)
+};
+
+struct actor_state {
+  std::string status{};
+  std::uint64_t turn{};
+  std::optional<std::uint64_t> letter{}; ///< at which it is stopped
+  nullable<std::string> state{};         ///< JSON text
+  SIGNET_JSON_FIELDS(status, turn, letter, state)
 };
 
 /// `id` is a link or a W3C trace id. Send each answer as the next request until it `is_complete`.
@@ -124,6 +146,9 @@ inline constexpr endpoint<list_request, page> list{path, "list"};
 inline constexpr endpoint<show_request, details> show{path, "show"};
 /// Also idle ones, in no particular order. It needs `bot`, and ignores the filters for state and age.
 inline constexpr endpoint<list_request, actor_page> actors{path, "actors"};
+/// Of the finished invocation `record`, or the input of the turn that has become the dead letter `letter`.
+inline constexpr endpoint<show_request, invocation_contents> contents{path, "contents"};
+inline constexpr endpoint<show_request, actor_state> state{path, "state"};
 inline constexpr endpoint<trace_search, trace_search> search_trace{path, "search-trace"};
 inline constexpr endpoint<trace_search, trace_tree> show_trace{path, "show-trace"};
 

@@ -87,6 +87,9 @@ inline const permalink& person_of(const bot_row_change& row) { return row.about;
 inline void drop_contents(bot_mail& mail) { mail.content.clear(); }
 inline void drop_contents(bot_row_change& row) { row.value = {false, bytes(row.value.data.empty() ? 0 : 1)}; }
 
+/// A setting with this prefix, followed by NAME=PERMALINK, binds a client name.
+inline constexpr std::string_view client_grant = "client ";
+
 struct bot_setting {
   enum class kind : std::uint8_t { none, plain, secret };
   std::string name;

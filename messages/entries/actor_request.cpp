@@ -1,5 +1,6 @@
 #include "messages/entries/actor_request.hpp"
 
+#include "messages/entries/subjects.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/hmac.hpp"
 #include "messages/util/json_input.hpp"
@@ -39,6 +40,10 @@ status check_actor_request(const actor_request& request) {
   if (request.callback.empty() && !request.cancel &&
       (request.type.empty() || !is_request_line(request.type, request_name_bytes_max)))
     return fail(ec::configuration, "the type must be one line of 1 to 128 bytes");
+  if (const auto named = request.subject ? subject_id({}, *request.subject) : permalink{}; !named)
+    return std::unexpected(named.error());
+  if (request.tracestate && !is_request_line(*request.tracestate, tracestate_bytes_max))
+    return fail(ec::configuration, "a tracestate must be one line of at most 512 bytes");
   auto size = request.body.size();
   for (const auto& [name, text] : request.headers) {
     if (request.headers.size() > headers_max || !is_request_line(name, request_name_bytes_max) ||

@@ -15,6 +15,9 @@ inline constexpr std::string_view actor_request_type = "signet.request",
 inline constexpr std::string_view refusal_type = "Refusal", failure_type = "signet.failure";
 /// The header that marks a request as the event of a webhook.
 inline constexpr std::string_view hook_header = "signet-hook";
+/// In which mail carries the tracestate of its trace. W3C Trace Context asks that at least this size is passed on.
+inline constexpr std::string_view tracestate_header = "signet-tracestate";
+inline constexpr std::size_t tracestate_bytes_max = 512;
 /// Of the body and the headers together.
 inline constexpr std::size_t actor_request_bytes_max = 64UL * 1024;
 
@@ -23,9 +26,11 @@ struct actor_request_fields {
   std::string callback{}; ///< a token, which replaces `actor` and `type`
   std::map<std::string, std::string> headers{};
   std::string traceparent{};
-  bool confirm = false;                ///< an empty answer also gets a response
-  std::optional<std::string> cancel{}; ///< the link of the sender's earlier request to `actor`; it replaces `type`
-  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm, cancel)
+  bool confirm = false;                 ///< an empty answer also gets a response
+  std::optional<std::string> cancel{};  ///< the link of the sender's earlier request to `actor`; it replaces `type`
+  std::optional<std::string> subject{}; ///< its name; from feature level 5 on
+  std::optional<std::string> tracestate{};
+  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm, cancel, subject, tracestate)
 };
 struct actor_request : actor_request_fields {
   std::string body{};

@@ -348,12 +348,19 @@ bytes grant_content(const cluster_id& cluster, const watch_grant& what) {
   append(out, what.watcher.view());
   append_u64(out, value(what.ends));
   append_u64(out, what.step);
+  if (!what.bot.empty()) {
+    out.push_back(what.may_change ? 1 : 0);
+    append(out, as_bytes(what.bot));
+  }
   return out;
 }
 bytes watch_granted_entry(const watch_grant& what) {
   return build(256, [&](auto& entry) {
     auto out = entry.initWatchGranted();
     out.setWatcher(octets(what.watcher.view()));
+    if (!what.bot.empty())
+      out.setBot(what.bot);
+    out.setMayChange(what.may_change);
     out.setEndsMs(value(what.ends));
     out.setStep(what.step);
     out.setNodeKey(octets(what.node.view()));

@@ -215,6 +215,8 @@ struct watch_grant {
   std::uint64_t step = 0;  ///< 1, 2, 3… through all that is said of this watcher
   public_key node;         ///< who signs: the node at which the operator has said so
   signet::signature signature;
+  std::string bot{};       ///< from level 5 on: the grant is for the commands about this bot instead
+  bool may_change = false; ///< that bot; otherwise the grant is read-only
 };
 /// What `signature` is over, under label "grant".
 bytes grant_content(const cluster_id& cluster, const watch_grant& what);

@@ -82,6 +82,7 @@ struct committed_content {
   std::uint64_t epoch = 0;
   std::vector<bot_turn> turns;
   bytes_view batch;
+  bool is_of_operator() const { return epoch == 0 && turns.front().cause.timer.is<timers::operator_order>(); }
 };
 
 // One row for each member of the union LogEntry, in the order of the schema. The columns are:

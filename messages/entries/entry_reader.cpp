@@ -302,7 +302,8 @@ tree_head read_tree_head_signed(field_reader& fields, schema::TreeHeadSigned::Re
 
 watch_grant read_watch_granted(field_reader& fields, schema::WatchGranted::Reader in) {
   return {fields.as<permalink>(in.getWatcher()), wall_ms{in.getEndsMs()}, in.getStep(),
-          fields.as<public_key>(in.getNodeKey()), fields.as<signature>(in.getSignature())};
+          fields.as<public_key>(in.getNodeKey()), fields.as<signature>(in.getSignature()),
+          fields.text(in.getBot(), bot_name_bytes_max), in.getMayChange()};
 }
 
 level_content read_level_raised(field_reader& fields, schema::LevelRaised::Reader in) {

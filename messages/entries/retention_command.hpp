@@ -42,11 +42,17 @@ struct retention_command {
   permalink who{};     ///< message, inbox: who wants it. person: who is forgotten
   public_key device{}; ///< message, inbox: with which key he has logged in
   link message{};
-  std::uint64_t place = 0; ///< message: its log index. inbox: the last position. step: how much it may do
-  wall_ms until{};         ///< step: this time has surely come
+  /// message: its log index. inbox: the last position. step: how much it may do. person: see names_subject
+  std::uint64_t place = 0;
+  wall_ms until{}; ///< step: this time has surely come
   retention_ttls rules{};
   snapshot_mark mark{}; ///< base_snapshot: the digest that all nodes computed. cut: the index they disagree on
+  /// From level 5 on: `who` is the id of a subject, which no bot may have seen yet.
+  bool names_subject() const { return what == kind::person && place == 1; }
 };
+inline retention_command erasure_of_subject(const permalink& subject) {
+  return {.what = retention_command::kind::person, .who = subject, .place = 1};
+}
 inline constexpr std::array<std::string_view, 7> retention_command_names{"rules", "message", "inbox",    "person",
                                                                          "step",  "cut",     "beginning"};
 constexpr std::string_view name(retention_command::kind what) {

@@ -15,6 +15,8 @@ constexpr std::string_view program_deadline_name = "signet:call";
 constexpr std::string_view callback_prefix = "signet:callback with the SHA-256 ";
 constexpr std::string_view delayed_tell_prefix = "signet:t ";
 constexpr std::string_view step_attempt_prefix = "signet:r ", step_outcome_prefix = "signet:o ";
+constexpr std::string_view operator_call_prefix = "signet:t by an operator          ";
+constexpr std::string_view edit_order_prefix = "signet:edit ordered:  ", call_order_prefix = "signet:call ordered:  ";
 constexpr std::size_t step_id_bytes = 16, callback_hash_bytes = 16;
 
 static_assert(stored_timer_name_bytes_max == bot_timer_name_bytes_max + 1);
@@ -23,6 +25,10 @@ static_assert(question_timeout_name.size() == stored_timer_name_bytes_max);
 static_assert(cancellation_name.size() == stored_timer_name_bytes_max);
 static_assert(callback_prefix.size() + 2 * callback_hash_bytes == stored_timer_name_bytes_max);
 static_assert(delayed_tell_prefix.size() + delayed_tell_id_digits == stored_timer_name_bytes_max);
+static_assert(operator_call_prefix.starts_with(delayed_tell_prefix) &&
+              operator_call_prefix.size() + 32 == stored_timer_name_bytes_max);
+static_assert(edit_order_prefix.size() == call_order_prefix.size() &&
+              edit_order_prefix.size() + (4 * digest::size + 2) / 3 == stored_timer_name_bytes_max);
 
 std::string encode_step_name(std::string_view prefix, const step_id& step) {
   bytes raw;
@@ -58,6 +64,9 @@ timers::purpose decode_purpose(std::string_view name) {
     return timers::step_attempt{decode_step_name(name)};
   if (name.starts_with(step_outcome_prefix))
     return timers::step_outcome{decode_step_name(name)};
+  if (name.starts_with(edit_order_prefix) || name.starts_with(call_order_prefix))
+    if (const auto by = digest::from(from_base64url(name.substr(edit_order_prefix.size())).value_or(bytes{})))
+      return timers::operator_order{*by, name.starts_with(call_order_prefix)};
   return timers::of_program{};
 }
 
@@ -75,6 +84,10 @@ timer_name::timer_name(const timers::step_attempt& attempt)
 timer_name::timer_name(const timers::step_outcome& outcome)
     : stored_{encode_step_name(step_outcome_prefix, outcome.step)}, purpose_{outcome} {}
 
+timer_name::timer_name(const timers::operator_order& order)
+    : stored_{std::string{order.is_call ? call_order_prefix : edit_order_prefix} + to_base64url(order.by.view())},
+      purpose_{order} {}
+
 timer_name timer_name::of_callback(bytes_view hashed_token) {
   return std::string{callback_prefix} + to_hex(hashed_token.first(callback_hash_bytes));
 }
@@ -82,6 +95,15 @@ timer_name timer_name::of_callback(bytes_view hashed_token) {
 timer_name timer_name::of_delayed_tell(std::string_view id) {
   assert(id.size() == delayed_tell_id_digits);
   return std::string{delayed_tell_prefix}.append(id);
+}
+
+timer_name timer_name::of_operator_call(std::string_view id) {
+  assert(operator_call_prefix.size() + id.size() == stored_timer_name_bytes_max);
+  return std::string{operator_call_prefix}.append(id);
+}
+
+bool timer_name::is_operator_call() const {
+  return is<timers::delayed_tell>() && stored_.starts_with(operator_call_prefix);
 }
 
 bool timer_name::is_valid() const {

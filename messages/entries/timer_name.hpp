@@ -43,9 +43,15 @@ struct step_attempt {
 struct step_outcome {
   step_id step;
 };
+/// From feature level 5 on: the cause of an operator's turn. No such timer is ever set.
+struct operator_order {
+  /// The permalink of an identity with a grant, or the key of the node whose admin socket was used.
+  digest by;
+  bool is_call = false;
+};
 
 using purpose = std::variant<of_program, program_deadline, callback_expiry, wait_deadline, question_timeout,
-                             cancellation, delayed_tell, step_attempt, step_outcome>;
+                             cancellation, delayed_tell, step_attempt, step_outcome, operator_order>;
 
 } // namespace timers
 
@@ -61,10 +67,13 @@ public:
   timer_name(timers::cancellation);
   timer_name(const timers::step_attempt& attempt);
   timer_name(const timers::step_outcome& outcome);
+  timer_name(const timers::operator_order& order);
   // NOLINTEND(google-explicit-constructor)
   static timer_name of_callback(bytes_view hashed_token);
   /// `id`: delayed_tell_id_digits that name the tell among those of its receiver.
   static timer_name of_delayed_tell(std::string_view id);
+  /// A delayed tell that holds an operator's call. `id`: 32 hexadecimal digits.
+  static timer_name of_operator_call(std::string_view id);
 
   const std::string& stored() const { return stored_; }
   const timers::purpose& purpose() const { return purpose_; }
@@ -73,6 +82,8 @@ public:
     return (std::holds_alternative<Purposes>(purpose_) || ...);
   }
   bool is_of_step() const { return is<timers::step_attempt, timers::step_outcome>(); }
+  /// Such a call also runs while its actor is stopped, and before the mail that waits.
+  bool is_operator_call() const;
   /// Whether the node has set it. Such names are longer than any that a program may use.
   bool is_of_node() const { return !is<timers::of_program, timers::program_deadline, timers::callback_expiry>(); }
   /// Whether the log may hold it.

@@ -43,6 +43,7 @@ enum class label : std::uint8_t {
   private_check, ///< hash: what binds a box to its key and place
   file,          ///< hash: id of a file, over owner · root · size
   block,         ///< hash: one block of a file, see file_tree.hpp
+  subject,       ///< hash: id of a subject, see messages/entries/subjects.hpp
 };
 
 struct label_row {
@@ -86,6 +87,7 @@ inline constexpr std::array label_table{
   label_row{label::private_check, "signet/v1/private-check\0"sv},
   label_row{label::file, "signet/v1/file\0"sv},
   label_row{label::block, "signet/v1/block\0"sv},
+  label_row{label::subject, "signet/v1/subject\0"sv},
 };
 
 /// In the order of the enum; each prefix well-formed; no label the beginning of another, even without the 0x00.

@@ -148,7 +148,7 @@ struct BotCommitted {
   # What has come of some turns of a bot: all of it, or the whole entry is refused. A turn is one run of the handler for
   # one cause in the conversation with one user.
   bot @0 :Identity.Permalink;
-  epoch @1 :UInt64;
+  epoch @1 :UInt64;          # 0: an operator's turn, from level 5 on. See storage/views/operator_turns.hpp.
   turns @2 :List(BotTurn);
   batch @3 :Data;            # Serialised Batch of what the turns send, signed by the bot; empty if they send nothing.
 }
@@ -330,7 +330,11 @@ struct WatchGranted {
   endsMs @1 :UInt64;         # When that ends by itself: at most maxGrantMs behind this entry. 0: now.
   step @2 :UInt64;           # 1, 2, 3… through all entries about this watcher, so that none of them counts twice.
   nodeKey @3 :Identity.PublicKey;        # Of the node at which the operator has said so.
-  signature @4 :Identity.Signature;      # Label "grant", over cluster id · watcher · ends u64 · step u64.
+  signature @4 :Identity.Signature;      # Label "grant", over cluster id · watcher · ends u64 · step u64, and with a
+                                         # bot also over mayChange u8 · bot.
+  # From level 5 on. With the name of a bot, the grant is for the commands about that bot instead, and has its own steps.
+  bot @5 :Text;
+  mayChange @6 :Bool;
 }
 const maxGrantMs :UInt64 = 31622400000;  # 366 days
 

@@ -67,4 +67,11 @@ std::string encoded_key(std::string_view readable) {
   return out;
 }
 
+bool matches_search(std::string_view readable, std::string_view text) {
+  std::string unescaped;
+  for (std::size_t at = 0; at < readable.size(); ++at)
+    unescaped += readable[at] == '\\' && at + 1 < readable.size() ? readable[++at] : readable[at];
+  return readable.contains(text) || unescaped.contains(text);
+}
+
 } // namespace signet

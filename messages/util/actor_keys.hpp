@@ -7,5 +7,7 @@ namespace signet {
 
 std::string readable_key(std::string_view encoded);
 std::string encoded_key(std::string_view readable);
+/// Whether the text is a part of the key, with or without the backslashes of its readable form.
+bool matches_search(std::string_view readable, std::string_view text);
 
 } // namespace signet

@@ -134,11 +134,11 @@ void apply_watch_granted(applying& at, const watch_grant& what, entry_result& ou
   const auto cluster = find_cluster(at.txn);
   if (!cluster)
     return;
-  const auto before = find_watcher(at.txn, what.watcher);
+  const auto before = find_grant(at.txn, {what.watcher, what.bot});
   out.code = take_grant(at.txn, at.index, at.now, *cluster, what);
-  if (out.code == ec::ok && (!before || before->step != what.step))
+  if (out.code == ec::ok && (!before || before->standing.step != what.step))
     at.note(value(what.ends) == 0 ? security_kind::watch_revoked : security_kind::watch_granted, what.watcher.view(),
-            what.node.view());
+            what.node.view(), what.bot);
 }
 
 void apply_roster_changed(applying& at, const roster_change& what, entry_result& out) {

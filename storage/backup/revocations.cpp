@@ -9,6 +9,7 @@
 #include "storage/views/gateways.hpp"
 #include "storage/views/pending_erasures.hpp"
 #include "storage/views/roster.hpp"
+#include "storage/views/watchers.hpp"
 
 #include <nlohmann/json.hpp>
 #include <set>
@@ -73,13 +74,28 @@ std::optional<bytes> entry_for_invitation(const read_txn& txn, const digest& inv
   return roster_changed_entry({.what = roster_change::kind::withdraw, .invitation = invitation});
 }
 
-std::optional<bytes> entry_for_grant(const read_txn& txn, const permalink& who, const signing_key& node_key) {
-  const auto standing = find_watcher(txn, who).value_or(watcher_row{});
-  if (value(standing.ends) == 0)
+/// `subject`: the permalink, and for a bot also whether reading is still allowed and the name of that bot.
+std::optional<bytes> entry_for_grant(const read_txn& txn, bytes_view subject, const signing_key& node_key) {
+  const auto who = permalink::from(subject.first(std::min(subject.size(), permalink::size))).value_or(permalink{});
+  const bool is_of_bot = subject.size() > permalink::size;
+  const std::string bot{is_of_bot ? as_text(subject.subspan(permalink::size + 1)) : ""};
+  const auto [standing, may_change] = find_grant(txn, {who, bot}).value_or(bot_grant_row{});
+  if (value(standing.ends) == 0 || (is_of_bot && subject[permalink::size] != 0 && !may_change))
     return std::nullopt;
-  watch_grant revoked{who, {}, standing.step + 1, node_key.public_half(), {}};
+  watch_grant revoked{who, {}, standing.step + 1, node_key.public_half(), {}, bot};
   revoked.signature = node_key.sign(label::grant, grant_content(find_cluster(txn).value(), revoked));
   return watch_granted_entry(revoked);
+}
+
+void add_limited_bot_grants(const read_txn& txn, std::vector<revocation>& to) {
+  for (const auto& [key, row] : read_bot_grants(txn)) {
+    const bool may_read = value(row.standing.ends) != 0;
+    if (may_read && row.may_change)
+      continue;
+    auto& subject = to.emplace_back(revocation::kind::grant, to_bytes(key.who.view())).subject;
+    subject.push_back(may_read ? 1 : 0);
+    append(subject, as_bytes(key.bot));
+  }
 }
 
 std::optional<bytes> entry_for_admission(const read_txn& txn, bytes_view policy) {
@@ -115,6 +131,7 @@ revocation_list export_revocations(const read_txn& txn) {
   for (const auto& [who, row] : read_watchers(txn))
     if (value(row.ends) == 0)
       out.all.push_back({grant, to_bytes(who.view())});
+  add_limited_bot_grants(txn, out.all);
   out.all.push_back({admission, {std::to_underlying(read_roster_rules(txn).admission)}});
   out.all.push_back({gateways, joined_gateway_keys(txn)});
   for (auto& each : export_gateway_access(txn))
@@ -155,7 +172,7 @@ std::optional<bytes> next_entry_for(const read_txn& txn, const revocation& what,
     case revocation::kind::identity: return entry_for_version(txn, what.subject);
     case revocation::kind::ban: return entry_for_ban(txn, who);
     case revocation::kind::invitation: return entry_for_invitation(txn, digest{who.raw});
-    case revocation::kind::grant: return entry_for_grant(txn, who, node_key);
+    case revocation::kind::grant: return entry_for_grant(txn, what.subject, node_key);
     case revocation::kind::admission: return entry_for_admission(txn, what.subject);
     case revocation::kind::gateways: return entry_for_gateways(txn, what.subject);
     case revocation::kind::accounts: return entry_for_gateway_access(txn, what.subject);

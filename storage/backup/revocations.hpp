@@ -16,7 +16,7 @@ struct revocation {
     identity,   ///< a signed version of an identity that has removed a device or replaced a key
     ban,        ///< a permalink
     invitation, ///< the hash of one that was withdrawn
-    grant,      ///< the permalink of a monitor
+    grant,      ///< the permalink of a monitor, or a grant for a bot that is revoked or read-only
     admission,  ///< one byte: the policy, which is only ever made stricter
     gateways,   ///< the keys of those that are still authorized
     accounts,   ///< of one replicated gateway; see gateway_access.hpp

@@ -108,7 +108,9 @@ json describe_turn(const bot_turn& turn, const describe_options& options) {
     out["suspends"] = true;
   if (turn.cause.what == bot_cause::kind::message)
     out["input"] = value(turn.cause.position);
-  if (turn.cause.what == bot_cause::kind::timer)
+  if (const auto* order = std::get_if<timers::operator_order>(&turn.cause.timer.purpose()))
+    out.update({{"cause", order->is_call ? "operator_call" : "operator_edit"}, {"operator", order->by.hex()}});
+  else if (turn.cause.what == bot_cause::kind::timer)
     out["timer"] = {{"name", turn.cause.timer.stored()}, {"due_ms", value(turn.cause.due)}};
   if (turn.cause.change != 0)
     out["change"] = turn.cause.change;
@@ -256,7 +258,8 @@ void describe_bot_committed(json& out, const committed_content& what, const desc
     out["batch"] = describe_batch(what.batch, context.entry, context.options);
 }
 void describe_bot_ordered(json& out, const bot_order_given& what, const describe_context&) {
-  static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove", "cancel", "kill"};
+  static constexpr std::string_view orders[] = {"pause", "resume", "retry", "drop", "release", "hand_over", "configure", "move", "remove", "cancel", "kill", "interrupt"};
+  static_assert(std::size(orders) == std::to_underlying(bot_order_given::kind::interrupt) + 1);
   out["bot"] = what.bot.hex();
   out["order"] = orders[static_cast<std::size_t>(what.what)];
   if (what.number != 0)
@@ -346,6 +349,8 @@ void describe_erasures_restored(json& out, const std::vector<erasure>& what, con
 }
 void describe_watch_granted(json& out, const watch_grant& what, const describe_context&) {
   out["watcher"] = what.watcher.hex();
+  if (!what.bot.empty())
+    out.update({{"bot", what.bot}, {"role", what.may_change ? "full" : "read"}});
   out["ends_ms"] = value(what.ends) == 0 ? json(nullptr) : json(value(what.ends));
   out["step"] = what.step;
   out["node_key"] = what.node.hex();

@@ -19,6 +19,7 @@
 #include "storage/views/quota.hpp"
 #include "storage/views/readers.hpp"
 #include "storage/views/runs.hpp"
+#include "storage/views/subjects.hpp"
 
 namespace signet::storage {
 namespace {
@@ -110,6 +111,10 @@ void erase_person(applying& at, const permalink& who) {
   require_before_deleting(!find_bot(at.txn, who), "a bot is never erased as a person", at.index);
   require_before_deleting(!is_erased(at.txn, who), "a person is erased only once", at.index);
   put<table::erased>(at.txn, {who}, {at.index});
+  if (at.level >= level_of_operators && !find_identity(at.txn, who)) { // a subject
+    erase<table::subjects>(at.txn, {who});
+    put<table::tombstones>(at.txn, {digest{who.raw}}, {at.index}); // by which its owner's gateway learns of it
+  }
   if (is_being_erased(at.txn, who))
     erase<table::pending_erasures>(at.txn, {who});
   erase_sessions(at, who);
@@ -167,6 +172,28 @@ void purge_messages(redaction_plan& work, const past_record& record) {
     });
 }
 
+/// The requests for erased subjects, and the messages to them, which have their owner as author or recipient.
+void purge_marked_messages(redaction_plan& work, const past_record& record) {
+  const auto& txn = work.at.txn;
+  const auto& entry = std::get<committed_content>(record.entry.what);
+  std::uint32_t sent = 0;
+  for (const auto& turn : entry.turns) {
+    for (const auto& row : turn.rows) {
+      const auto mark = find_subject_mark(row);
+      if (!mark || !is_erased(txn, mark->subject))
+        continue;
+      if (!mark->message) {
+        for (const auto& came : read_inbox(txn, entry.bot, turn.cause.position, 1, 1))
+          if (!came.is_pruned())
+            work.parts_of(came.index).leaves.insert(static_cast<std::uint16_t>(came.leaves.front()));
+      } else if (*mark->message < turn.messages) {
+        work.parts_of(record).leaves.insert(static_cast<std::uint16_t>(sent + *mark->message));
+      }
+    }
+    sent += turn.messages;
+  }
+}
+
 void purge_turns(redaction_plan& work, const past_record& record) {
   const auto& txn = work.at.txn;
   const auto& turns = std::get<committed_content>(record.entry.what).turns;
@@ -206,6 +233,7 @@ void purge_record(redaction_plan& work, const past_record& record) {
     case personal_data::messages: purge_messages(work, record); break;
     case personal_data::turns:
       purge_messages(work, record);
+      purge_marked_messages(work, record);
       purge_turns(work, record);
       break;
     case personal_data::profile:
@@ -222,6 +250,8 @@ void purge_record(redaction_plan& work, const past_record& record) {
 
 ec validate_retention_command(const read_txn& txn, const retention_command& what) {
   using kind = retention_command::kind;
+  if (what.names_subject() || (what.what == kind::person && is_subject(txn, what.who)))
+    return find_identity(txn, what.who) || find_level(txn) < level_of_operators ? ec::not_authorized : ec::ok;
   if (what.what == kind::person)
     return !find_identity(txn, what.who) ? ec::unknown_identity : find_bot(txn, what.who) ? ec::not_authorized : ec::ok;
   if (what.what != kind::message && what.what != kind::inbox)
@@ -329,6 +359,10 @@ void keep_only_what_counts(applying& at, const entry_result& out) {
     for (std::uint16_t leaf = 0; leaf < batch->size(); ++leaf)
       if (has_tombstone(at.txn, batch->link(leaf)))
         work.parts_of(at.index).leaves.insert(leaf);
+  // A replay also knows by this that the operator's turn did not count.
+  if (bot && bot->is_of_operator() && out.code != ec::ok)
+    for (std::uint16_t item = 0; item < count_items(bot->turns); ++item)
+      work.parts_of(at.index).items.insert(item);
   // Stored data: logs below level 3.
   if (at.level >= level_of_mentions)
     add_mentions(at, out);

@@ -84,8 +84,9 @@ public:
   void pass_events(const past_record& record) {
     using enum security_kind;
     work_.drop_events(record, [](const event_row& event) {
-      return std::ranges::count(std::array{backup, restore, watch_granted, watch_revoked, roster_changed},
-                                find_security_kind(event.kind)) == 0;
+      return std::ranges::count(
+                 std::array{backup, restore, watch_granted, watch_revoked, roster_changed, remote_command},
+                 find_security_kind(event.kind)) == 0;
     });
   }
 

@@ -122,6 +122,8 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"push.contact", &s.push.contact},
     {"push.delay_ms", &s.push.delay_ms, 100, 3'600'000},
     {"tracing.endpoint", &s.tracing_endpoint},
+    {"tracing.headers_file", &s.tracing_headers_file},
+    {"tracing.ca_file", &s.tracing_ca_file},
     {"log.level", &s.log_level},
     {"log.format", &s.log_format},
   };

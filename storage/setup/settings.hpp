@@ -144,6 +144,7 @@ struct node_settings {
   bool bot_error_messages = false;        ///< failures keep the messages of exceptions, which may quote users
   push_settings push;
   std::string tracing_endpoint;           ///< the URL of an OTLP/HTTP collector; empty: no spans are exported
+  std::string tracing_headers_file, tracing_ca_file;
   std::string log_level = "info";
   std::string log_format = "text";
   std::int64_t threads = 0;             ///< pooled actors; 0: as many as cores, at least 2

@@ -18,6 +18,7 @@
 #include "storage/tables/deletion_tables.hpp"
 #include "storage/tables/file_tables.hpp"
 #include "storage/tables/gateway_tables.hpp"
+#include "storage/tables/operator_tables.hpp"
 #include "storage/tables/pruning_tables.hpp"
 #include "storage/tables/push_tables.hpp"
 #include "storage/tables/retention_rows.hpp"
@@ -367,7 +368,7 @@ using every = table_list<
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
   file_keys, invocation_states, invocation_order, push_subscriptions, terms_of_letters, letter_counts,
-  pending_erasures, failed_invocations, gateway_leases, gateway_rows>;
+  pending_erasures, failed_invocations, gateway_leases, gateway_rows, bot_grants, actor_edits, subjects>;
 
 } // namespace table
 

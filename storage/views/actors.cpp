@@ -4,6 +4,7 @@
 #include "storage/views/bots.hpp"
 #include "storage/views/erased.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/subjects.hpp"
 
 namespace signet::storage {
 namespace {
@@ -28,6 +29,11 @@ void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, cons
 }
 
 void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, const bot_row_change& change) {
+  if (const auto mark = find_subject_mark(change)) {
+    if (!mark->message && !is_subject(txn, mark->subject) && !is_erased(txn, mark->subject))
+      put<table::subjects>(txn, {mark->subject}, {turn.user});
+    return;
+  }
   const actor_row_key key{item.bot, turn.user, change.key};
   const bool stays = !change.value.data.empty() && !is_erased(txn, change.about);
   const auto before = get<table::actor_rows>(txn, key).value_or(actor_row{}).about,

@@ -5,6 +5,7 @@
 #include "storage/views/bot_removal.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/operator_turns.hpp"
 
 #include <algorithm>
 
@@ -91,6 +92,10 @@ void apply_bot_ordered(applying& at, const bot_order_given& what, entry_result& 
 
 void apply_bot_committed(applying& at, const committed_content& what, entry_result& out) {
   out.identity = what.bot;
+  if (what.is_of_operator()) {
+    out.code = apply_operator_turn(at, what);
+    return;
+  }
   auto bot = find_bot(at.txn, what.bot);
   out.epoch = bot ? bot->epoch : 0;
   out.code = !bot                                                   ? ec::not_found

@@ -10,27 +10,15 @@ namespace {
 constexpr std::size_t rows_per_removal_max = 20'000;
 
 /// The keys of these tables begin with the bot, and no other table refers to their rows.
-constexpr std::array plain_tables{table::bot_states::ref,
-                                  table::memory_sources::ref,
-                                  table::bot_timers::ref,
-                                  table::bot_timer_names::ref,
-                                  table::mail::ref,
-                                  table::mailboxes::ref,
-                                  table::actors::ref,
-                                  table::invocations::ref,
-                                  table::begun_turns::ref,
-                                  table::dead_letters::ref,
-                                  table::letter_retries::ref,
-                                  table::resting_letters::ref,
-                                  table::terms_of_letters::ref,
-                                  table::letter_counts::ref,
-                                  table::failed_invocations::ref,
-                                  table::bot_seals::ref,
-                                  table::presence_changes::ref,
-                                  table::presence_watches::ref,
-                                  table::bot_settings::ref,
-                                  table::invocation_states::ref,
-                                  table::invocation_order::ref};
+constexpr std::array plain_tables{
+    table::bot_states::ref,         table::memory_sources::ref,   table::actor_edits::ref,
+    table::bot_timers::ref,         table::bot_timer_names::ref,  table::mail::ref,
+    table::mailboxes::ref,          table::actors::ref,           table::invocations::ref,
+    table::begun_turns::ref,        table::dead_letters::ref,     table::letter_retries::ref,
+    table::resting_letters::ref,    table::terms_of_letters::ref, table::letter_counts::ref,
+    table::failed_invocations::ref, table::bot_seals::ref,        table::presence_changes::ref,
+    table::presence_watches::ref,   table::bot_settings::ref,     table::invocation_states::ref,
+    table::invocation_order::ref};
 
 template <class Table>
 void each_row_of(const read_txn& txn, const permalink& bot, const auto& visit) {

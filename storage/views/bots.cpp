@@ -47,18 +47,6 @@ void told_presence(write_txn& txn, const permalink& bot, const permalink& user, 
     put<table::presence_changes>(txn, {bot, user}, *row);
 }
 
-void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
-  if (turn.state && turn.state->data.empty())
-    erase<table::bot_states>(txn, {bot, turn.user});
-  else if (turn.state)
-    put<table::bot_states>(txn, {bot, turn.user}, {*turn.state});
-  for (const auto& timer : turn.timers) {
-    erase_timer(txn, bot, turn.user, timer.name);
-    if (value(timer.due) != 0)
-      put_timer(txn, bot, turn.user, timer);
-  }
-}
-
 void write_charter(write_txn& txn, const permalink& bot, const charter_row& charter) {
   if (charter != read_charter(txn, bot))
     put<table::bot_charters>(txn, {bot}, charter);
@@ -225,6 +213,18 @@ std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_t
 
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run) {
   put<table::bot_queue>(txn, {bot, user, last}, run);
+}
+
+void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn) {
+  if (turn.state && turn.state->data.empty())
+    erase<table::bot_states>(txn, {bot, turn.user});
+  else if (turn.state)
+    put<table::bot_states>(txn, {bot, turn.user}, {*turn.state});
+  for (const auto& timer : turn.timers) {
+    erase_timer(txn, bot, turn.user, timer.name);
+    if (value(timer.due) != 0)
+      put_timer(txn, bot, turn.user, timer);
+  }
 }
 
 void forget_user(write_txn& txn, const permalink& bot, const permalink& user) {

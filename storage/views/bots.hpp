@@ -48,6 +48,8 @@ std::optional<std::pair<bot_queue_key, bot_queue_row>> first_queued(const read_t
                                                                     inbox_position after);
 /// A run of messages from `user` has come into the inbox of this bot.
 void queue_for_bot(write_txn& txn, const permalink& bot, const permalink& user, inbox_position last, const bot_queue_row& run);
+/// The state and the timers of a turn.
+void write_effects(write_txn& txn, const permalink& bot, const bot_turn& turn);
 /// Memory, timers, waiting messages, seals, invocations and dead letters of one conversation go. Its numbers stay, so no turn of it counts twice.
 void forget_user(write_txn& txn, const permalink& bot, const permalink& user);
 

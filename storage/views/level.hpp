@@ -48,6 +48,8 @@ inline constexpr std::uint32_t level_of_outcomes = 5;
 inline constexpr std::uint32_t level_of_tail = 5;
 /// From this level on, gateways keep their state in the log, and the logins of their accounts share entries.
 inline constexpr std::uint32_t level_of_gateway_state = 5;
+/// From this level on, there are grants for bots, turns of operators, subjects, and the quotas of named clients.
+inline constexpr std::uint32_t level_of_operators = 5;
 /// Lower levels are only replayed.
 inline constexpr std::uint32_t level_served_min = 4;
 

@@ -3,6 +3,7 @@
 #include "storage/views/invocation_states.hpp"
 #include "storage/views/letters.hpp"
 #include "storage/views/read.hpp"
+#include "storage/views/subjects.hpp"
 #include "storage/views/timers.hpp"
 
 #include <algorithm>
@@ -141,7 +142,7 @@ std::optional<permalink> find_due_erasure(const read_txn& txn, wall_ms now) {
   for (const auto& each : read_pending_erasures(txn))
     if (is_erasure_due(txn, each.who, now))
       return each.who;
-  return std::nullopt;
+  return find_subject_of_erased(txn);
 }
 
 void begin_erasure(write_txn& txn, const permalink& who, wall_ms now) {

@@ -27,6 +27,7 @@ std::vector<bot_user_key> find_personal_invocations(const read_txn& txn, const p
 bool has_personal_mail(const read_txn& txn, const permalink& who);
 /// Whether the data can be deleted: no such work is left, or the deadline has passed.
 bool is_erasure_due(const read_txn& txn, const permalink& who, wall_ms now);
+/// Also a subject whose owner has been erased.
 std::optional<permalink> find_due_erasure(const read_txn& txn, wall_ms now);
 
 /// Records the erasure, bans the person, and cancels their suspended invocations.

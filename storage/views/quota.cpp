@@ -2,6 +2,7 @@
 
 #include "storage/tables/deletion_tables.hpp"
 #include "storage/views/letters.hpp"
+#include "storage/views/level.hpp"
 #include "storage/views/read.hpp"
 #include "storage/views/runs.hpp"
 
@@ -44,11 +45,23 @@ void stop_counting(write_txn& txn, const permalink& reader, person_row person, c
 
 } // namespace
 
-quotas quotas_in_force(const quotas& own, const quotas& everybody) {
+quotas quotas_in_force(const quotas& own, const quotas& everybody, const quotas& built_in) {
   quotas out;
   for (const auto& [name, field] : quota_fields)
-    out.*field = own.*field != 0 ? own.*field : everybody.*field != 0 ? everybody.*field : built_in_quotas.*field;
+    out.*field = own.*field != 0 ? own.*field : everybody.*field != 0 ? everybody.*field : built_in.*field;
   return out;
+}
+
+const quotas& built_in_quotas_of(const read_txn& txn, const permalink& who) {
+  if (find_level(txn) < level_of_operators)
+    return built_in_quotas;
+  bool is_named = false;
+  const auto ending = "=" + who.hex();
+  scan<table::bot_settings>(txn, {}, [&](const setting_key& key, const setting_row&) {
+    is_named = key.name.starts_with(client_grant) && key.name.ends_with(ending);
+    return !is_named;
+  });
+  return is_named ? named_client_quotas : built_in_quotas;
 }
 
 traffic sent_today(const person_row& person, wall_ms now) {
@@ -58,15 +71,21 @@ traffic sent_today(const person_row& person, wall_ms now) {
 allowance::allowance(const read_txn& txn, const permalink& author, wall_ms now)
     : txn_{txn}, author_{author}, everybody_{read_roster_rules(txn).limits} {
   const auto person = read_person(txn, author);
-  limits_ = quotas_in_force(person.limits, everybody_);
   today_ = sent_today(person, now);
+  limits_ = quotas_in_force(person.limits, everybody_);
   banned_ = person.banned;
 }
 
+/// Whether the author is a named client matters only once the usual quotas are used up.
 std::string_view allowance::used_up() const {
-  return today_.messages >= limits_.messages_per_day  ? "messages_per_day"
-         : today_.size_bytes >= limits_.bytes_per_day ? "bytes_per_day"
-                                                      : "";
+  const auto find_exceeded = [this]() -> std::string_view {
+    return today_.messages >= limits_.messages_per_day  ? "messages_per_day"
+           : today_.size_bytes >= limits_.bytes_per_day ? "bytes_per_day"
+                                                        : "";
+  };
+  if (!find_exceeded().empty() && !std::exchange(are_limits_final_, true))
+    limits_ = quotas_in_force(read_person(txn_, author_).limits, everybody_, built_in_quotas_of(txn_, author_));
+  return find_exceeded();
 }
 
 void allowance::spend(std::size_t body_bytes) {

@@ -13,12 +13,16 @@ namespace signet::storage {
 
 /// Apply goes by them: other numbers need another level.
 inline constexpr quotas built_in_quotas{500'000, 256ULL << 20, 1ULL << 30};
+/// From feature level 5 on, for an identity that an operator has bound to a client name of any bot.
+inline constexpr quotas named_client_quotas{50'000'000, 32ULL << 30, built_in_quotas.inbox_bytes};
 /// The name of the quota of dead letters that one sender has caused at one bot (letters.hpp). It cannot be configured.
 inline constexpr std::string_view dead_letters_quota = "dead_letters";
 inline constexpr std::uint64_t day_ms = 86'400'000;
 
 /// Of `own`, else of `everybody`, else built in.
-quotas quotas_in_force(const quotas& own, const quotas& everybody);
+quotas quotas_in_force(const quotas& own, const quotas& everybody, const quotas& built_in = built_in_quotas);
+/// It reads the settings of all bots.
+const quotas& built_in_quotas_of(const read_txn& txn, const permalink& who);
 traffic sent_today(const person_row& person, wall_ms now);
 
 /// What one author may still send, as a transaction has it.
@@ -35,7 +39,9 @@ public:
 private:
   const read_txn& txn_;
   permalink author_;
-  quotas everybody_, limits_;
+  quotas everybody_;
+  mutable quotas limits_;
+  mutable bool are_limits_final_ = false;
   traffic today_;
   bool banned_ = false;
 };

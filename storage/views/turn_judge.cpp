@@ -3,6 +3,7 @@
 #include "storage/views/bot_seals.hpp"
 #include "storage/views/bots.hpp"
 #include "storage/views/level.hpp"
+#include "storage/views/operator_turns.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -47,6 +48,11 @@ public:
     return !turn.is_final() && turn.number == row_.turn + 1 && turn.attempt <= row_.attempts;
   }
 
+  /// The number may then belong to the operator's turn.
+  bool precedes_edit(const bot_turn& turn) const {
+    return turn.number <= row_.turn && turn.number <= find_last_edit(txn_, {bot_, user_});
+  }
+
   /// False: it is not the next turn.
   bool take(const bot_turn& turn) {
     const bool is_signal = serves_wait(turn) && is_waiting_signal(turn.cause) && !is_next_mail(turn.cause.mail);
@@ -81,7 +87,8 @@ private:
   bool may_run(const bot_turn& turn) const {
     if (rules_.is_early && (rules_.is_paused || row_.status == conversation_status::paused))
       return false;
-    return row_.letter == 0 || turn.cause.letter != 0 || ends_wait(turn.cause) || serves_wait(turn);
+    return row_.letter == 0 || turn.cause.letter != 0 || ends_wait(turn.cause) || serves_wait(turn) ||
+           turn.cause.timer.is_operator_call();
   }
 
   bool is_next_attempt(const bot_turn& turn) const {
@@ -194,6 +201,8 @@ turns_verdict judge_turns(const read_txn& txn, const permalink& bot, const bot_r
   std::size_t happened = 0;
   for (const auto& turn : turns) {
     auto& conversation = conversations.try_emplace(turn.user, txn, rules, bot, turn.user).first->second;
+    if (conversation.precedes_edit(turn))
+      return turns_verdict::refused;
     if (conversation.has_happened(turn))
       ++happened;
     else if (happened > 0 || !conversation.take(turn))

@@ -108,7 +108,7 @@ signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin
 set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The gateway: unmodified MQTT and HTTP clients.
-foreach(name IN ITEMS access actors clients commands conformance delivery failover firmware fleet http idle in_cluster isolation kills mqtt removals sessions takeover)
+foreach(name IN ITEMS access actors clients commands conformance delivery failover firmware fleet http idle in_cluster isolation kills mqtt removals sessions subjects takeover)
   signet_python_test(gateway gateway_${name} 240)
 endforeach()
 set_tests_properties(system_gateway_clients system_gateway_kills system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)
@@ -190,6 +190,8 @@ signet_python_test(operation console_page 120)
 set_tests_properties(system_console_page PROPERTIES SKIP_RETURN_CODE 77)
 signet_only_in_ci(system_console_page)
 signet_python_test(operation invocation_commands 240)
+signet_python_test(bots repairs 240)
+signet_python_test(bots remote 240)
 foreach(name IN ITEMS console_invocations span_export)
   signet_python_test(operation ${name} 180)
   set_tests_properties(system_${name} PROPERTIES SKIP_RETURN_CODE 77)

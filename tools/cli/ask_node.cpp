@@ -31,9 +31,7 @@ bool has_quorum(const admin::cluster::state& cluster) {
 
 } // namespace
 
-result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body, without_leader then) {
-  const auto socket = std::filesystem::path(data) / "admin.sock";
-  const auto ask = [&] { return ask_admin(socket, std::string{path}, body); };
+result<nlohmann::json> ask_for_json(const std::function<result<std::string>()>& ask, without_leader then) {
   const auto answer = then == without_leader::retry ? repeat_without_leader(ask) : ask();
   if (!answer)
     return std::unexpected(answer.error());
@@ -41,6 +39,10 @@ result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_vi
   if (said.is_discarded())
     return fail(ec::malformed, "the node's answer is not valid JSON");
   return said;
+}
+
+result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body, without_leader then) {
+  return ask_for_json([&] { return ask_admin(std::filesystem::path(data) / "admin.sock", std::string{path}, body); }, then);
 }
 
 result<node_answer<admin::node_status>> ask_status(const std::string& data) {

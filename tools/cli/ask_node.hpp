@@ -3,6 +3,7 @@
 #include "messages/admin/node_status.hpp"
 #include "messages/ids.hpp"
 
+#include <functional>
 #include <nlohmann/json.hpp>
 
 namespace signet::cli {
@@ -17,6 +18,8 @@ struct node_answer : Answer {
 /// Whether to repeat a request for some seconds while the cluster has no leader: nothing has happened then.
 enum class without_leader { retry, fail };
 
+/// `ask` sends one request, and returns the text of the answer.
+result<nlohmann::json> ask_for_json(const std::function<result<std::string>()>& ask, without_leader then = without_leader::retry);
 /// What the node of this data directory answers over its admin socket. Errors: as ask_admin.
 result<nlohmann::json> ask_node_for_json(const std::string& data, std::string_view path, const std::string& body,
                                          without_leader then = without_leader::retry);

@@ -11,6 +11,7 @@ const samples = [];              // {at, status}, oldest first
 let answered_at = performance.now();
 let failure = '';                // why the newest request brought nothing
 let paused = false;
+let silent = false, has_failed = false;  // whether the newest request has failed
 
 const $ = (id) => document.getElementById(id);
 
@@ -103,7 +104,7 @@ function keep(parent, items, tag, key_of, fill) {
 function rows(body, items, key_of, cells_of, nothing) {
   const titles = [...body.parentElement.tHead.rows[0].cells].map((cell) => cell.textContent);
   body.parentElement.hidden = items.length === 0;
-  const note = body.parentElement.nextElementSibling ?? add(body.parentElement.parentElement, 'p', 'note');
+  const note = body.closest('section').querySelector('.empty') ?? add(body.closest('section'), 'p', 'note empty');
   note.hidden = items.length > 0;
   write(note, nothing);
   keep(body, items, 'tr', key_of, (row, item) => {
@@ -218,7 +219,9 @@ function draw_head(status) {
 /** What is wrong, and what to do first; commands stand out. */
 function draw_health(problems) {
   keep($('health'), problems, 'p', (problem) => problem.what, (line, {urgent, what, next}) => {
-    const command = next.search(/\bsignet (cluster|bot|verify|status)\b/);
+    // Only a whole command at the end is marked, and not one with a placeholder or within a sentence.
+    const found = /(?<=^|: |run )signet [a-z0-9_. -]+$/.exec(next);
+    const command = found ? found.index : -1;
     const words = command < 0 ? next : next.slice(0, command);
     if (!line.firstChild) ['strong', 'span', 'code'].forEach((tag) => add(line, tag));
     mark(line, 'data-state', urgent === undefined ? 'good' : urgent ? 'bad' : 'warn');
@@ -258,7 +261,7 @@ function state_of_bot(bot, leader) {
   if (!bot.here) return {text: 'does not answer', state: 'warn'};
   if (bot.here.phase !== 'working' && !bot.here.cluster) return leader ? `works on ${leader}` : bot.here.phase;
   const runner = runner_of(bot);
-  if (runner.in_outage > 0) return {text: `${count(runner.in_outage)} waiting for a service`, state: 'warn'};
+  if (runner.in_outage > 0) return {text: `${count(runner.in_outage)} retrying a step or request`, state: 'warn'};
   if (runner.never_rests) return {text: 'possible loop', state: 'warn'};
   const nodes = (runner.nodes ?? []).filter((each) => each.host === 'ready').map((each) => each.node);
   if (nodes.length > 0) return {text: `running on ${nodes.join(', ')}`, state: 'good'};
@@ -345,7 +348,7 @@ function take(status) {
 /** Also while an answer is awaited: silence is news. */
 function draw_pulse() {
   const silence = performance.now() - answered_at;
-  const silent = !paused && silence > silence_ms;
+  if (!paused) silent = silence > silence_ms;
   const status = samples.at(-1)?.status;
   write($('pulse'), paused ? 'paused' : silent ? `no answer for ${span(silence / 1000)}` : status ? 'live' : 'asking');
   mark($('pulse'), 'data-state', paused ? 'warn' : silent ? 'bad' : 'good');
@@ -355,7 +358,7 @@ function draw_pulse() {
     draw_health([{urgent: true, what: 'The node does not answer.',
                   next: `${failure}Does it run, and does the tunnel to it stand? What is below is old. On its machine: signet status`}]);
   } else if (status) {
-    draw_health(status.problems.length > 0 ? status.problems : [{what: 'All is well.', next: ''}]);
+    draw_health(status.problems.length > 0 ? status.problems : [{what: paused ? 'All was well when this page was paused.' : 'All is well.', next: ''}]);
   }
 }
 
@@ -364,13 +367,12 @@ async function ask() {
   try {
     const answer = await fetch('status', {signal: AbortSignal.timeout(patience_ms)});
     failure = answer.ok ? '' : `It said ${answer.status}. `;
-    if (!answer.ok) return;
-    status = await answer.json();
+    if (answer.ok) status = await answer.json();
   } catch {
     failure = '';
-    return;
   }
-  take(status);
+  has_failed = !status;
+  if (status) take(status);
 }
 
 const looks = () => !paused && document.visibilityState === 'visible';
@@ -388,12 +390,13 @@ async function go_on() {
 }
 
 document.addEventListener('visibilitychange', () => {
-  answered_at = performance.now();  // nobody has asked meanwhile
+  if (!silent) answered_at = performance.now();  // nobody has asked meanwhile
   go_on();
 });
 $('pause').addEventListener('click', () => {
+  silent ||= has_failed;
   paused = !paused;
-  answered_at = performance.now();
+  if (!silent) answered_at = performance.now();
   mark($('pause'), 'aria-pressed', String(paused));
   draw_pulse();
   go_on();

@@ -2,11 +2,12 @@
 const TOKEN = 'signet-console-token'
 const EMPTY_PAGES_MAX = 100
 
-/** Moves the token out of the address, so that a copied address or a screenshot does not contain it. */
+/** Moves the token out of the address, so that a copied address or a screenshot does not contain it. All tabs
+ * share it until the node lets it expire. */
 export function takeToken() {
   const token = new URLSearchParams(location.hash.slice(1)).get('token')
   if (!token) return
-  sessionStorage.setItem(TOKEN, token)
+  localStorage.setItem(TOKEN, token)
   history.replaceState(null, '', '#view=bots')
 }
 
@@ -16,8 +17,8 @@ async function read(path, options) {
     throw new Error('The node does not answer. Check that it is running, and refresh.')
   })
   const body = await response.json().catch(() => ({}))
-  if (!response.ok) throw new Error(body.context || `The node has answered with status ${response.status}.`)
-  return body
+  if (response.ok) return body
+  throw new Error(body.context || `The node has answered with status ${response.status}.`, { cause: body.error })
 }
 
 /** @param {AbortSignal} signal */
@@ -27,7 +28,7 @@ export function readStatus(signal) {
 
 /** @param {string} action @param {object} fields @param {AbortSignal} signal */
 export function ask(action, fields, signal) {
-  const headers = { Authorization: `Bearer ${sessionStorage.getItem(TOKEN)}` }
+  const headers = { Authorization: `Bearer ${localStorage.getItem(TOKEN)}` }
   return read('invocations', { method: 'POST', headers, body: JSON.stringify({ ...fields, do: action }), signal })
 }
 

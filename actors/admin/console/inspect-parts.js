@@ -30,6 +30,11 @@ export function note(...children) {
   return element('p', { class: 'note' }, ...children)
 }
 
+/** @param {Error} error */
+export function alertOf(error) {
+  return element('p', { role: 'alert', 'data-state': 'bad' }, error.message)
+}
+
 /** @param {string[]} titles @param {Content[][]} rows @param {string} ifEmpty */
 export function table(titles, rows, ifEmpty) {
   if (rows.length === 0) return note(ifEmpty)
@@ -60,7 +65,9 @@ export function searchForm(route, inputs) {
   form.addEventListener('submit', (event) => {
     event.preventDefault()
     const entered = inputs.map(([name]) => [name, String(new FormData(form).get(name)).trim()])
+    const before = location.href
     location.hash = addressOf({ ...route, after: '', ...Object.fromEntries(entered) })
+    if (location.href === before) dispatchEvent(new HashChangeEvent('hashchange'))
   })
   return form
 }
@@ -73,7 +80,8 @@ export function command(...words) {
 
 /** @param {string} state */
 export function stateLabel(state) {
-  const colour = { dead: 'bad', failed: 'bad', retrying: 'warn', running: 'busy' }[state] ?? ''
+  const colour =
+    { dead: 'bad', failed: 'bad', stopped: 'bad', retrying: 'warn', paused: 'warn', running: 'busy' }[state] ?? ''
   return element('span', { 'data-state': colour }, state)
 }
 

@@ -1,6 +1,6 @@
 // Each view reads its data, and returns its cards. The fields are those of messages/admin/invocations.hpp.
 import { ask, readPage, readStatus, readTrace } from './inspect-api.js'
-import { bar, card, command, duration, element, failureSummary, fields, link, note } from './inspect-parts.js'
+import { alertOf, bar, card, command, duration, element, failureSummary, fields, link, note } from './inspect-parts.js'
 import { searchForm, shortName, stateLabel, table, time } from './inspect-parts.js'
 
 /** @typedef {(route: Record<string, string>, signal: AbortSignal) => Promise<HTMLElement[]>} View */
@@ -41,27 +41,61 @@ function noMatch(items, page) {
   return page.after ? `No ${items} match so far. The next page continues the search.` : `No ${items} match.`
 }
 
-/** @type {View} */
-export async function actors(route, signal) {
+/**
+ * The form stays if the search fails, so that a mistake can be corrected.
+ * @param {string} title @param {HTMLElement} form @param {Promise<import('./inspect-parts.js').Content[]>} results
+ */
+async function searchCard(title, form, results) {
+  return [card(title, form, ...(await results.catch((error) => [alertOf(error)])))]
+}
+
+/** @param {Record<string, string>} route @param {AbortSignal} signal */
+async function findActors(route, signal) {
   const { bot, kind, search, after } = route
   const page = await readPage('actors', 'actors', { bot, kind, search, after }, signal)
-  const rows = page.actors.map((/** @type {Fields} */ { actor, state, turn, waiting }) => [
-    STATES.includes(state) ? link(actor, { view: 'invocations', bot, search: actor }) : actor,
-    stateLabel(state),
+  const rows = page.actors.map((/** @type {Fields} */ { actor, state, status, turn, waiting }) => [
+    link(actor, { view: 'actor', bot, actor }),
+    stateLabel(status === 'running' ? state : status),
     String(turn),
-    waiting >= MAIL_COUNTED_MAX ? `${waiting} or more` : String(waiting),
-    command('actor', 'state', bot, actor)
+    waiting >= MAIL_COUNTED_MAX ? `${waiting} or more` : String(waiting)
   ])
   return [
-    card(
-      `Actors of ${bot}`,
-      searchForm(route, [
-        ['kind', 'Kind'],
-        ['search', 'Key contains']
-      ]),
-      table(['Actor', 'State', 'Turns', 'Mailbox', 'Stored state'], rows, noMatch('actors', page)),
-      page.after && link('Next page', { ...route, after: page.after })
-    )
+    table(['Actor', 'State', 'Turns', 'Mailbox'], rows, noMatch('actors', page)),
+    page.after && link('Next page', { ...route, after: page.after })
+  ]
+}
+
+/** @type {View} */
+export function actors(route, signal) {
+  const form = searchForm(route, [
+    ['kind', 'Kind'],
+    ['search', 'Key contains']
+  ])
+  return searchCard(`Actors of ${route.bot}`, form, findActors(route, signal))
+}
+
+/** @type {View} */
+export async function actor({ bot, actor }, signal) {
+  const { status, turn, letter, state } = await ask('state', { bot, actor }, signal)
+  const user = actor.startsWith('user/') && actor.slice(5)
+  const summary = fields({
+    Status: stateLabel(status === 'running' ? 'active' : status),
+    Turn: String(turn),
+    'Stopped by': letter && linkToLetter({ bot, letter }),
+    Work: link('Its invocations', { view: 'invocations', bot, search: actor })
+  })
+  const commands = fields({
+    'Show its timers and tables':
+      turn > 0 && (user ? command('bot', 'state', bot, '--user', user) : command('actor', 'state', bot, actor)),
+    'Let it run again':
+      status === 'paused' &&
+      (user ? command('bot', 'resume', bot, '--user', user) : command('actor', 'resume', bot, actor)),
+    'Replace its state with standard input': command('actor', 'set', bot, actor, '--if-turn', String(turn))
+  })
+  return [
+    card(`${bot} ${actor}`, summary),
+    card('Stored state', state === null ? note('It has none.') : element('pre', {}, state)),
+    card('Commands', commands)
   ]
 }
 
@@ -87,8 +121,8 @@ function describeWait({
   return [...awaited, ...more].filter(Boolean).join(', ')
 }
 
-/** @type {View} */
-export async function invocations(route, signal) {
+/** @param {Record<string, string>} route @param {AbortSignal} signal */
+async function findInvocations(route, signal) {
   const { bot, kind, state, search, after, age } = route
   const page = await readPage(
     'list',
@@ -111,19 +145,21 @@ export async function invocations(route, signal) {
     failureSummary(each.last_failure)
   ])
   return [
-    card(
-      state === 'dead' ? 'Dead letters' : 'Invocations',
-      searchForm(route, [
-        ['bot', 'Bot'],
-        ['kind', 'Kind'],
-        ['search', 'Key contains'],
-        ['state', 'State', [...STATES, ...ENDINGS]],
-        ['age', 'Older than', Object.keys(AGES)]
-      ]),
-      table(['Bot', 'Actor', 'State', 'Age', 'Waits for', 'Last error'], rows, noMatch('invocations', page)),
-      page.after && link('Next page', { ...route, after: page.after })
-    )
+    table(['Bot', 'Actor', 'State', 'Age', 'Waits for', 'Last error'], rows, noMatch('invocations', page)),
+    page.after && link('Next page', { ...route, after: page.after })
   ]
+}
+
+/** @type {View} */
+export function invocations(route, signal) {
+  const form = searchForm(route, [
+    ['bot', 'Bot'],
+    ['kind', 'Kind'],
+    ['search', 'Key contains'],
+    ['state', 'State', [...STATES, ...ENDINGS]],
+    ['age', 'Older than', Object.keys(AGES)]
+  ])
+  return searchCard(route.state === 'dead' ? 'Dead letters' : 'Invocations', form, findInvocations(route, signal))
 }
 
 /** @param {Fields} entry */
@@ -146,22 +182,19 @@ function linkToLetter({ bot, letter }) {
 }
 
 /** @param {Fields} entry */
-function commandsFor({ bot, actor, letter, record, awaited_letters: awaited = [] }) {
+function commandsFor({ bot, actor, letter, record, current_release: current, awaited_letters: awaited = [] }) {
   if (record)
     return fields({
       'Show its input and result': command('invocation', 'show', bot, '--record', record),
       'Decide about': letter && linkToLetter({ bot, letter })
     })
+  const selected = actor.startsWith('user/') ? ['--user', actor.slice(5)] : ['--actor', actor]
   return fields({
+    [`Continue it on release ${current}`]: current && command('bot', 'move', bot, ...selected),
     'Decide about':
       awaited.length > 0 &&
       element('span', {}, ...awaited.flatMap((/** @type {any} */ each) => [linkToLetter(each), ' '])),
-    'Cancel it, so that it can compensate': command(
-      'bot',
-      'cancel',
-      bot,
-      ...(actor.startsWith('user/') ? ['--user', actor.slice(5)] : ['--actor', actor])
-    ),
+    'Cancel it, so that it can compensate': command('bot', 'cancel', bot, ...selected),
     'End it without resuming it': command('invocation', 'kill', bot, actor)
   })
 }
@@ -181,22 +214,57 @@ function journalOf({ journal, earlier_events: earlier, now_ms: now }) {
   )
 }
 
+/** @param {Fields} contents */
+function contentsOf({ input, results }) {
+  const describe = (/** @type {string} */ role, /** @type {Fields} */ { kind, type, text, base64url }) => [
+    note(`${role}: ${kind} ${type || '(no contents are stored)'}${base64url ? ', as base64url' : ''}`),
+    (text || base64url) && element('pre', {}, text || base64url)
+  ]
+  return card(
+    'Contents',
+    ...(input ? describe('Input', input) : [note('Its input was not found in the log.')]),
+    ...results.flatMap((/** @type {Fields} */ each) => describe('Result', each))
+  )
+}
+
+/** It has ended, or its dead letter was retried or dropped, since the link was made.
+ * @param {string} bot @param {string | undefined} actor @param {string} letter */
+function endedInvocation(bot, actor, letter) {
+  const list = (/** @type {string} */ state) => link(state, { view: 'invocations', bot, search: actor ?? '', state })
+  const what =
+    letter === '0' ? 'This invocation has ended.' : `Dead letter ${letter} is gone: it was retried or dropped.`
+  return card(
+    `${bot} ${actor ?? ''}`,
+    element('p', {}, what),
+    fields({
+      'Finished invocations': element('span', {}, ...ENDINGS.flatMap((state) => [list(state), ' '])),
+      'In progress or dead': link('Invocations', { view: 'invocations', bot, search: actor ?? '' })
+    })
+  )
+}
+
 /** @type {View} */
 export async function invocation({ bot, actor, letter = '0', record }, signal) {
-  const shown = await ask('show', { bot, actor, letter: Number(letter), record }, signal)
+  const which = { bot, actor, letter: record ? 0 : Number(letter), record }
+  const shown = await ask('show', which, signal).catch((error) => {
+    if (error.cause !== 'not_found' || record) throw error
+  })
+  if (!shown) return ask('list', { bot, limit: 1 }, signal).then(() => [endedInvocation(bot, actor, letter)])
   const failure = shown.last_failure
   const age = duration(shown.now_ms - shown.since_ms)
   const summary = fields({
     State: element('span', {}, stateLabel(shown.state), record ? ` ${age} ago` : ` for ${age}`),
     Started: time(shown.started_ms),
-    Release: String(shown.release),
+    Release: shown.release + (shown.current_release ? `, pinned; the bot runs release ${shown.current_release}` : ''),
     [shown.letter ? 'Details' : 'Waits for']: describeWait(shown),
     'Failed attempts': failure && String(shown.attempts),
     'Last error': failureSummary(failure),
+    Actor: link('Its stored state', { view: 'actor', bot, actor: shown.actor }),
     Trace: shown.trace && link('Trace of the request', { view: 'trace', id: shown.trace })
   })
   return [
     card(`${shown.bot} ${shown.actor}`, summary, failure?.trace && element('pre', {}, failure.trace)),
+    ...(record || shown.letter ? [contentsOf(await ask('contents', which, signal))] : []),
     ...(record ? [] : [journalOf(shown)]),
     card('Commands', shown.choices ? commandsForLetter(shown) : commandsFor(shown))
   ]
@@ -216,8 +284,9 @@ function describeRow({ depth, kind, bot, actor, label, failed, other_trace: othe
 export async function trace(route, signal) {
   const search = card('Traces', searchForm(route, [['id', 'Link of a message, or trace id']]))
   if (!route.id) return [search]
-  /** @type {{ trace_id: string, rows: Fields[] }} */
-  const tree = await readTrace(route.id, signal)
+  /** @type {{ trace_id: string, rows: Fields[] } | void} */
+  const tree = await readTrace(route.id, signal).catch((error) => search.append(alertOf(error)))
+  if (!tree) return [search]
   const began = tree.rows.reduce((first, row) => Math.min(first, row.time_ms), Infinity)
   const whole = tree.rows.reduce((last, row) => Math.max(last, row.time_ms + row.duration_ms - began), 1)
   const rows = tree.rows.map((row) => [

@@ -1,6 +1,6 @@
 // Shows the view that the fragment of the address names.
 import { takeToken } from './inspect-api.js'
-import { card, element, note } from './inspect-parts.js'
+import { alertOf, card, note } from './inspect-parts.js'
 import * as views from './inspect-views.js'
 
 const main = /** @type {HTMLElement} */ (document.getElementById('view'))
@@ -13,9 +13,7 @@ async function show() {
   const route = Object.fromEntries(new URLSearchParams(location.hash.slice(1)))
   const view = new Map(Object.entries(views)).get(route.view) ?? views.bots
   main.replaceChildren(note('Loading…'))
-  const cards = await view(route, signal).catch((error) => [
-    card('This page cannot be shown', element('p', { role: 'alert' }, error.message))
-  ])
+  const cards = await view(route, signal).catch((error) => [card('This page cannot be shown', alertOf(error))])
   if (!signal.aborted) main.replaceChildren(...cards)
 }
 

@@ -232,6 +232,8 @@ bool step_runner::start(const step_pool& pool, attempt_map::iterator at, const l
   request.actor = where.party.actor;
   request.step = index;
   request.moved = where.party.work.suspended->moved || pool.release != where.party.work.suspended->release;
+  order.trace = where.party.status.wait.trace;
+  order.tracestate = find_tracestate(order.trace, invocation, queue_.rows_of(user));
   what.state = attempt::phase::running;
   what.about = summary.about;
   what.started = context_.now.wall;
@@ -460,7 +462,8 @@ void step_runner::on(bot_step_progressed& event) {
   if (found == runs_.end())
     return;
   if (const auto& running = found->second->second; !running.about.is_zero())
-    context_.orders.emplace_back(send_bot_progress{running.about, running.origin, std::move(event.text)});
+    context_.orders.emplace_back(
+        send_bot_progress{context_.reads.recipient_for(running.about), running.origin, std::move(event.text)});
 }
 
 void step_runner::on(bot_fetched& event) {

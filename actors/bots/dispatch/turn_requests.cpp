@@ -3,6 +3,7 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
+#include "actors/bots/scheduler/turn_spans.hpp"
 #include "invocation_rules.hpp"
 
 #include <algorithm>
@@ -24,7 +25,8 @@ std::optional<std::string> turn_requests::send(turn_in_progress& what, bots::tur
     if (progress && !progress->error.empty())
       final_error = progress->error;
     else
-      orders.push_back({0, std::move(each), std::move(progress), what.turn.trace_of_children()});
+      orders.push_back(
+          {0, std::move(each), std::move(progress), what.turn.trace_of_children(), find_tracestate(queue_, what)});
   }
   if (!final_error.empty() && (!result.http_first || orders.empty())) {
     result.rule = {.attempts = 1, .pause = result.rule.pause};

@@ -32,8 +32,9 @@ public:
     auto& request = order_.wanted.request;
     origin_ = host_of_url(request.url).value_or("");
     add_header("Idempotency-Key", order_.wanted.key);
-    if (!order_.trace.origin.is_zero())
-      add_header("traceparent", to_traceparent(order_.trace));
+    if (!order_.trace.origin.is_zero() && !has_header("traceparent"))
+      for (const auto& [name, text] : trace_headers(order_.trace, order_.tracestate))
+        add_header(name, text);
     if (is_form_encoded(request.body))
       add_header("Content-Type", "application/x-www-form-urlencoded");
     progress_ = order_.progress.value_or(request_progress{request.method});
@@ -67,9 +68,8 @@ public:
     if (code != CURLE_OK && !addresses_.barred.empty() && !addresses_.has_allowed)
       return end(fetch_end::refused, host_ + " is at " + addresses_.barred + ", which is private; if that is meant: " +
                                          command_ + " --allow-address " + addresses_.barred);
-    long status = 0;
+    const auto status = net::status_of(handle());
     const char* next = nullptr;
-    curl_easy_getinfo(handle(), CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(handle(), CURLINFO_REDIRECT_URL, &next);
     if (bots::is_outage_status(status))
       return outage(status);
@@ -99,10 +99,9 @@ private:
   }
 
   bot_fetched outage(long status) const {
-    curl_off_t wait_s = 0;
-    curl_easy_getinfo(handle(), CURLINFO_RETRY_AFTER, &wait_s);
     auto out = end(fetch_end::away, host_ + " answers with " + std::to_string(status));
-    out.retry_after_ms = static_cast<std::uint64_t>(std::clamp<curl_off_t>(wait_s, 0, UINT32_MAX)) * 1'000;
+    out.retry_after_ms =
+        static_cast<std::uint64_t>(net::retry_after_of(handle(), std::chrono::days{1}).count()) * 1'000;
     return out;
   }
 

@@ -22,7 +22,8 @@ public:
     for (auto thread : threads) {
       const auto before = counted_[thread.id];
       const bool has_only_waited = before.is_runnable && thread.is_runnable && thread.ran == before.ran;
-      thread.waited = std::max(thread.waited, before.waited + (has_only_waited ? now - measured_at_ : clock::duration{}));
+      thread.waited =
+          std::max(thread.waited, before.waited + (has_only_waited ? now - measured_at_ : clock::duration{}));
       longest = std::max(longest, thread.waited - before.waited);
       counted.emplace(thread.id, thread);
     }

@@ -45,7 +45,8 @@ std::vector<thread_times> read_thread_times(pid_t process) {
 
 bool is_process_idle(pid_t process) {
   const auto threads = threads_of(process);
-  return !threads.empty() && std::ranges::all_of(threads, [](const auto& each) { return state_of_thread(each) == 'S'; });
+  return !threads.empty() &&
+         std::ranges::all_of(threads, [](const auto& each) { return state_of_thread(each) == 'S'; });
 }
 
 } // namespace signet

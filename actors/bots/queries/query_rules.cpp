@@ -95,8 +95,9 @@ or_query_outcome<bots::turn_request> make_query_request(const storage::read_txn&
   out.contract = bots::contract_of_journals;
   out.actor = query.actor.starts_with(conversation_prefix) ? "" : query.actor;
   out.query = query.name;
+  const auto& person = query.subject.is_zero() ? query.asker : query.subject;
   out.cause = bots::actor_mail{.kind = bots::mail_kind::call,
-                               .about = storage::is_erased(txn, query.asker) ? permalink{} : query.asker,
+                               .about = storage::is_erased(txn, person) ? permalink{} : person,
                                .type = "text",
                                .body = to_bytes(as_bytes(query.text))};
   if (auto memory = storage::find_bot_memory(txn, query.bot, out.user))

@@ -18,6 +18,8 @@ std::string sender_id(const bots::actor_mail& mail);
 
 /// Adds the timer and its row to the turn whose cause is `mail`. `arrival`: when that entered the log.
 void park_tell(const bots::actor_mail& mail, wall_ms arrival, bot_turn& turn);
+/// The same for an operator's turn: see operator_calls.hpp. `mail.due` orders the calls, and must have passed.
+void park_operator_call(bots::actor_mail mail, bot_turn& turn);
 /// The mail has no type if it was erased.
 parked_tell find_parked_tell(const timer_name& timer, const row_scan& rows);
 /// The timers of at most `max` tells that this sender has sent before `place`.

@@ -278,6 +278,8 @@ private:
       head.about = {};
       return;
     }
+    if (auto tracestate = mail.answers() ? "" : find_tracestate(queue_, of_); !tracestate.empty())
+      content.headers.emplace(tracestate_header, std::move(tracestate));
     content.personal = mail.personal;
     if (mail.personal)
       content.reply_to = mail.reply_to;

@@ -116,6 +116,9 @@ public:
   virtual std::optional<bot_standing> bot_named(const std::string& name) = 0;
   virtual bot_party party(const permalink& bot, const permalink& user) = 0;
   virtual bool is_erased(const permalink& user) = 0;
+  virtual bool is_being_erased(const permalink& user) = 0;
+  /// See storage::recipient_for.
+  virtual permalink recipient_for(const permalink& id) = 0;
   /// Whether a pending erasure has cancelled the invocation that is suspended in this conversation.
   virtual bool is_cancelled_by_erasure(const permalink& user) = 0;
   /// These two: see erasure_turns.hpp.
@@ -242,7 +245,12 @@ struct run_bot_turn {
   std::string key_id{};
 };
 /// Runs a step in a host on this node, with the same events as a turn, or stops one. The request lacks only the settings.
-struct run_bot_step { std::uint64_t host = 0; bots::turn_request request; };
+struct run_bot_step {
+  std::uint64_t host = 0;
+  bots::turn_request request;
+  trace_context trace{};
+  std::string tracestate{};
+};
 /// Unless the results are durable, the run must end without acting further.
 struct answer_bot_checkpoint { std::uint64_t host = 0, id = 0; bool is_durable = false; };
 /// To the open connections of that person. `origin`: see trace_context.

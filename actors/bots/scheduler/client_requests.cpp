@@ -1,19 +1,16 @@
 #include "actors/bots/scheduler/client_requests.hpp"
 
+#include "actors/bots/records/client_calls.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/request_calls.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
+#include "messages/entries/subjects.hpp"
 #include "storage/views/level.hpp"
 
 namespace signet {
 namespace {
-
-/// The number of such a call is the inbox position of the request with these bits, which no turn number reaches.
-constexpr std::uint64_t client_call_bit = bots::call_member_step / 2, confirm_bit = client_call_bit / 2;
-/// From feature level 5 on: the sender waits only briefly, and cannot ask for the outcome later.
-constexpr std::uint64_t hook_bit = confirm_bit / 2;
 
 constexpr std::uint64_t late_refusal_ms = 1'000;
 constexpr std::string_view closed_callback_sentence = "This link has expired or has already been used.";
@@ -56,22 +53,31 @@ public:
     const auto request = parse_actor_request(message.body);
     if (request && request->cancel)
       return cancel(request->actor, link::parse(*request->cancel).value());
-    const auto actor = request.and_then([&](const actor_request& parsed) { return find_actor(parsed); });
+    const auto actor = request.and_then(
+        [&](const actor_request& parsed) { return take_subject(parsed).and_then([&] { return find_actor(parsed); }); });
     if (!actor) {
       const auto& why = actor.error();
       context_.orders.emplace_back(
           tell_of_bot{"request_refused", actor_of_user(turn_.user), "a request was refused: " + why.context});
-      refuse(request && !request->callback.empty() ? refusal_type : failure_type, why.context, message.link);
+      const bool is_refusal = why.code == ec::banned || (request && !request->callback.empty());
+      refuse(is_refusal ? refusal_type : failure_type, why.context, message.link);
       return end(turn_span::role::request);
     }
     const bool is_hook = request->headers.contains(std::string{hook_header}) && has_outcomes();
     const auto bits = client_call_bit | (request->confirm ? confirm_bit : 0) | (is_hook ? hook_bit : 0);
-    mail_head head{mail_head::kind::call, bits | value(message.position), bots::no_deadline, turn_.user};
+    mail_head head{mail_head::kind::call, bits | value(message.position), bots::no_deadline, person_};
     // It has no reply_to, so that a client cannot take another message of the actor for the response.
     mail_content content{.type = request->type,
                          .body = to_bytes(as_bytes(request->body)),
                          .headers = {request->headers.begin(), request->headers.end()}};
     content.headers["signet-received-ms"] = std::to_string(value(context_.reads.arrival_of(turn_.cause)));
+    const auto set_header = [&](std::string_view name, const std::optional<std::string>& text) {
+      content.headers.erase(std::string{name});
+      if (text)
+        content.headers.emplace(name, *text);
+    };
+    set_header(subject_header, request->subject);
+    set_header(tracestate_header, parse_traceparent(request->traceparent) ? request->tracestate : std::nullopt);
     if (const auto callback = parse_callback_token(request->callback)) {
       head.what = mail_head::kind::refusal;
       content.type = "text";
@@ -87,6 +93,8 @@ public:
     if (answer.type.empty() || value(request.position) == 0 ||
         request.position > queue_.find(turn_.user)->ahead.handled)
       return end(turn_span::role::response);
+    if (!answer.about.is_zero() && answer.about != turn_.user && is_subject_of(turn_.user, answer.about))
+      person_ = answer.about;
     const auto reply_to =
         std::get<bots::message_arrived>(context_.reads.content_of(turn_.user, request, false).what).link;
     // The sender of a webhook has been told by now that its event was accepted.
@@ -133,6 +141,20 @@ public:
 private:
   bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
 
+  /// banned: the subject is erased. The mark then deletes the request, and the refusal goes to the client itself.
+  status take_subject(const actor_request& request) {
+    if (!request.subject)
+      return {};
+    if (context_.reads.level() < storage::level_of_operators)
+      return fail(ec::wrong_format, "subjects need cluster feature level 5; finish the rolling upgrade first");
+    const auto subject = subject_id(turn_.user, *request.subject).value();
+    turn_.rows.push_back(encode(subject_mark{subject}));
+    if (context_.reads.is_erased(subject) || context_.reads.is_being_erased(subject))
+      return fail(ec::banned, "This subject was erased; use another name for new data.");
+    person_ = subject;
+    return {};
+  }
+
   /// Nothing is sent if the request has ended, so a client can reach only the actors that work for it.
   void cancel(const std::string& actor, const link& request) {
     if (const auto call = find_call_of_request(context_, queue_, turn_.user, id_of_actor(actor), request))
@@ -169,7 +191,7 @@ private:
 
   void reply(std::string_view type, bytes_view body, const link& reply_to) {
     messages_.push_back(
-        {turn_.user, std::string{type}, type == "text" ? "" : "application/json", to_bytes(body), {}, reply_to});
+        {person_, std::string{type}, type == "text" ? "" : "application/json", to_bytes(body), {}, reply_to});
   }
 
   void refuse(std::string_view type, std::string_view sentence, const link& reply_to) {
@@ -181,6 +203,7 @@ private:
   conversation_queue& queue_;
   const cause_content& content_;
   bot_turn& turn_;
+  permalink person_ = turn_.user; // or its subject
   std::vector<bots::outgoing> messages_;
 };
 

@@ -8,6 +8,7 @@
 #include "actors/bots/scheduler/turn_inputs.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "messages/entries/actor_request.hpp"
+#include "messages/entries/subjects.hpp"
 #include "storage/views/bots.hpp"
 
 #include <algorithm>
@@ -37,6 +38,22 @@ bot_turn checkpoint_of(const bot_turn& turn) {
 [[maybe_unused]] bool holds_place_without_work(const loaded_conversation& what) {
   return what.admission.is_counted && what.tasks.empty() && !what.resumption && what.unwritten == 0 &&
          !what.state.is_queued() && !what.state.is_running();
+}
+
+/// A message to a subject goes to its owner, who finds the subject in `thread`.
+void address_owners(bot_reads& reads, bot_turn& turn, std::vector<bots::outgoing>& messages) {
+  for (std::uint32_t i = 0; i < messages.size(); ++i) {
+    auto& message = messages[i];
+    // The store may not know the subject of the request that this turn refuses.
+    const bool is_own = turn.seed == seed_without_handler && message.to != turn.user;
+    const auto recipient = is_own ? turn.user : reads.recipient_for(message.to);
+    if (recipient == message.to)
+      continue;
+    turn.rows.push_back(encode(subject_mark{message.to, i}));
+    if (message.thread.is_zero())
+      message.thread = link{message.to.raw};
+    message.to = recipient;
+  }
 }
 
 void count_durable_turn(const ended_turn& durable, bot_picture& counts) {
@@ -288,10 +305,7 @@ void conversation_queue::update(const permalink& user) {
   if (what.unwritten == 0)
     what.memory.reset();
   enqueue(user, what);
-  using storage::conversation_status;
-  const auto status = what.ahead.status;
-  const bool nothing_to_do = what.tasks.empty() || status == conversation_status::paused ||
-                             (!what.takes_answers() && what.tasks.front().letter == 0);
+  const bool nothing_to_do = what.tasks.empty() || (!what.takes_answers() && !what.has_task_of_operator());
   if (what.state.is_queued() || what.state.is_running() || what.unwritten != 0)
     return;
   const bool is_blocked =
@@ -349,6 +363,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
   assert(!where.state.is_running() && !where.state.is_queued());
   auto results = turn.outside;
   end_span(context_, turn);
+  address_owners(context_.reads, turn, messages);
   if (auto final_checkpoints = checkpoints)
     final_checkpoints->move_results_to_rows(turn);
   if (turn.is_final())

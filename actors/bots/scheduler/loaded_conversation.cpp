@@ -22,6 +22,13 @@ bool loaded_conversation::takes_answers() const {
   return ahead.status == running || (ahead.status == stopped && party.awaited);
 }
 
+bool loaded_conversation::has_task_of_operator() const {
+  if (tasks.empty() || party.awaited)
+    return false;
+  const auto& next = tasks.front();
+  return next.letter != 0 ? ahead.status == storage::conversation_status::stopped : next.timer.is_operator_call();
+}
+
 bool loaded_conversation::may_run(const scheduler_context& context) const {
   if (!state.may_start(context.now.steady) || (tasks.empty() && !resumption) || context.standing.row.paused)
     return false;
@@ -32,7 +39,7 @@ bool loaded_conversation::may_run(const scheduler_context& context) const {
     return false;
   if (takes_answers())
     return !party.awaited || is_bound() || resumption || ends_call(tasks.front());
-  return ahead.status == storage::conversation_status::stopped && !tasks.empty() && tasks.front().letter != 0;
+  return has_task_of_operator();
 }
 
 void loaded_conversation::follow_turn(const scheduler_context& context, const bot_turn& turn) {

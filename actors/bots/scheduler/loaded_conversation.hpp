@@ -13,6 +13,8 @@ namespace signet {
 inline std::string_view kind_of(std::string_view actor) { return actor.substr(0, actor.find('/')); }
 /// Whether the cause is a pending timer, and not the retry of a dead letter.
 inline bool is_timer(const bot_cause& cause) { return cause.what == bot_cause::kind::timer && cause.letter == 0; }
+/// The retry of a dead letter or an operator's call. Somebody waits for it, so it comes before other tasks.
+inline bool is_from_operator(const bot_cause& cause) { return cause.letter != 0 || cause.timer.is_operator_call(); }
 /// Whether the turn replaces or removes the timer of this cause.
 bool changes_timer(const bot_turn& turn, const bot_cause& cause);
 
@@ -78,6 +80,8 @@ struct loaded_conversation {
   /// While a conversation calls, it handles only causes for which this is true.
   bool ends_call(const bot_cause& cause) const;
   bool takes_answers() const;
+  /// Whether its first task can run although it is paused, or stopped at a dead letter.
+  bool has_task_of_operator() const;
   /// Whether its next turn can start now.
   bool may_run(const scheduler_context& context) const;
 

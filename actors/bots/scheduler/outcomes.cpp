@@ -143,7 +143,7 @@ permalink person_behind(const loaded_conversation& where, const turn_inputs& inp
 
 void add_letter(scheduler_context& context, letter_kind kind, const permalink& person, bot_turn& turn) {
   if (has_outcomes(context))
-    turn.letter = {kind, person.is_zero() ? turn.user : person};
+    turn.letter = {kind, person.is_zero() ? turn.user : context.reads.recipient_for(person)};
 }
 
 void settle_ending(scheduler_context& context, const loaded_conversation& where, const turn_in_progress& of,

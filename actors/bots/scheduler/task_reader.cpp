@@ -11,10 +11,13 @@ bool is_input(const bot_cause& cause) {
          (cause.what == bot_cause::kind::message || (cause.what == bot_cause::kind::mail && !cause.mail.answers));
 }
 
-/// An operator waits for a retry, so it precedes all work except the running turn and the retries of earlier failures.
-auto place_of_retry(loaded_conversation& in, std::uint64_t letter) {
+/// An operator waits for a retry or a call, so it precedes all work except the running turn, the retries of earlier
+/// failures and earlier calls.
+auto place_of_order(loaded_conversation& in, const bot_cause& order) {
   auto& tasks = in.tasks;
-  const auto is_earlier = [&](const bot_cause& each) { return each.letter != 0 && each.letter < letter; };
+  const auto is_earlier = [&](const bot_cause& each) {
+    return is_from_operator(each) && (order.letter == 0 ? each.letter == 0 : each.letter < order.letter);
+  };
   const auto first_waiting = tasks.begin() + (in.state.is_running() && !tasks.empty() ? 1 : 0);
   return std::max(first_waiting, std::find_if(tasks.rbegin(), tasks.rend(), is_earlier).base());
 }
@@ -78,7 +81,7 @@ void task_reader::add_answers(const permalink& user, loaded_conversation& to) co
   if (to.party.answered)
     to.party.answered = read_mail(user, to, to.cursors.answer);
   // Answers come first also if the actor does not wait, because a cancellation overtakes the mail that it cancels.
-  if (to.state.is_running() || to.tasks.empty() || (!to.party.awaited && to.tasks.front().letter != 0))
+  if (to.state.is_running() || to.tasks.empty() || (!to.party.awaited && is_from_operator(to.tasks.front())))
     return;
   const auto is_answer = [](const bot_cause& each) { return each.letter == 0 && each.mail.answers; };
   auto next = to.cursors.answer > to.cursors.answer_done ? std::ranges::find_if(to.tasks, is_answer) : to.tasks.end();
@@ -112,8 +115,10 @@ void task_reader::insert_task(const permalink& user, loaded_conversation& to, bo
   const bool known = is_timer(cause) ? to.timers.contains(cause.timer) : std::ranges::find(tasks, cause) != tasks.end();
   if (known || (to.unwritten > 0 && unwritten_.has_handled(user, cause)))
     return;
-  auto place = cause.letter != 0 ? place_of_retry(to, cause.letter) : tasks.end();
-  if (is_timer(cause)) {
+  auto place = is_from_operator(cause) ? place_of_order(to, cause) : tasks.end();
+  if (is_timer(cause) && is_from_operator(cause)) {
+    to.timers.emplace(cause.timer, wall_ms{});
+  } else if (is_timer(cause)) {
     // A timer that was set in the past became due when it was set.
     const auto since = std::max(
         cause.due, find_timer_origin(cause.timer, cause.due, unwritten_.rows_of(user)).value_or(timer_origin{}).set_at);
@@ -132,7 +137,7 @@ void task_reader::insert_task(const permalink& user, loaded_conversation& to, bo
 
 void task_reader::order_tasks(const permalink& user, loaded_conversation& what, bool has_unread_timers) const {
   auto& tasks = what.tasks;
-  if (what.is_bound() || what.party.awaited || tasks.front().letter != 0 || tasks.front().mail.answers)
+  if (what.is_bound() || what.party.awaited || is_from_operator(tasks.front()) || tasks.front().mail.answers)
     return;
   if (what.timers.empty() && has_unread_timers)
     read_timers(user, what);

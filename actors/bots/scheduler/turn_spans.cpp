@@ -2,6 +2,7 @@
 
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/client_requests.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "messages/envelope/labels.hpp"
 
 namespace signet {
@@ -57,7 +58,25 @@ storage::invocation_phase find_phase(const loaded_conversation& where, const tur
   return turn.marks.resumes || ends_call_without_journal ? status.wait : storage::invocation_phase{};
 }
 
+std::string tracestate_in(const bots::turn_cause& cause) {
+  const auto* mail = std::get_if<bots::actor_mail>(&cause);
+  const auto found = mail != nullptr ? mail->headers.find(tracestate_header) : bots::text_map::const_iterator{};
+  return mail != nullptr && found != mail->headers.end() ? found->second : "";
+}
+
 } // namespace
+
+std::string find_tracestate(const trace_context& trace, std::uint64_t invocation, const row_scan& rows) {
+  const auto first = trace.external.is_zero() ? std::nullopt : find_journal_entry(invocation, 0, rows);
+  const auto* request = first ? std::get_if<bots::turn_request>(&first->request) : nullptr;
+  return request != nullptr ? tracestate_in(request->cause) : "";
+}
+
+std::string find_tracestate(const conversation_queue& queue, const turn_in_progress& what) {
+  const auto& [turn, inputs] = std::tie(what.turn, *what.inputs);
+  return turn.marks.resumes ? find_tracestate(turn.trace_of_children(), inputs.invocation->id, queue.rows_of(turn.user))
+                            : tracestate_in(inputs.content.what);
+}
 
 void begin_span(const scheduler_context& context, const conversation_queue& queue, const loaded_conversation& where,
                 turn_in_progress& what) {

@@ -17,4 +17,8 @@ invocation_state wait_after(const bots::turn_result& result);
 /// Whether this turn must end its invocation instead of running the handler.
 bool is_killed(const loaded_conversation& where, const bot_turn& turn);
 
+/// What a client has sent beside the traceparent. Mail carries it, so the first cause of an invocation has it.
+std::string find_tracestate(const trace_context& trace, std::uint64_t invocation, const row_scan& rows);
+std::string find_tracestate(const conversation_queue& queue, const turn_in_progress& what);
+
 } // namespace signet

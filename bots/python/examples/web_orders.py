@@ -40,7 +40,7 @@ async def refund(c: Context) -> None:
         decision = await c.timeout(c.signal("Decide"), 72 * HOUR_MS)
     except CallFailed:
         return
-    if decision == {"approve": "yes"}:
+    if isinstance(decision, dict) and decision.get("approve") == "yes":
         c.state = 0
 
 

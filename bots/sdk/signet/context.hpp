@@ -281,6 +281,8 @@ public:
   std::string callback(std::string_view type, milliseconds expires_in = std::chrono::days{7});
   /// On the thread of a step: sends a text to the user's open connections. It is not stored, and can be lost.
   void progress(std::string_view text) const;
+  /// On the thread of a step: the W3C headers that continue this trace in another service. Empty if nobody follows it.
+  text_map trace_headers() const;
   /// Tells each of these actors, over as many turns as that takes. It cannot have a timeout.
   wait_group<void> tell_many(std::string_view kind, std::vector<typed_key> keys, const parcel& what);
   /// The same for the keys of a table.

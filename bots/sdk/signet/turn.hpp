@@ -292,6 +292,8 @@ struct turn_request {
   bool check = false;
   /// An operator retries a turn whose ending was repeatable. The failed steps of its wait start again.
   bool again = false;
+  /// With `step`: the W3C headers that continue the trace of its invocation.
+  text_map trace{};
 };
 
 /// A message that the bot wants to send. Number, signature and place in the lane are the node's business.

@@ -102,6 +102,8 @@ struct message {
   std::string unreadable;
   /// The author has since removed or rotated the key that signed it, so it may have been signed with a stolen key.
   bool from_removed_device = false;
+  /// In a bot's message to a subject of this identity, it is the id of that subject.
+  std::string thread{};
 };
 
 /// One identity with its connection. It starts no thread. Use each client from one thread at a time.

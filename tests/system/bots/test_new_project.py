@@ -76,6 +76,14 @@ class NewProject(unittest.TestCase):
         self.assertRegex(self.shell(project, "npm install && npm test"), r"\bpass 2\b")
         self.check_deployment(project)
 
+    def test_a_service_in_typescript(self) -> None:
+        self.shell(self.work, '"$SIGNET_BINARY" new service store --language typescript')
+        project = self.work / "store"
+        (project / "node_modules").mkdir()
+        (project / "node_modules/@types").symlink_to(SDK_PACKAGES / "@types")
+        (project / "node_modules/signet-bot").symlink_to("../signet-bot")
+        self.assertRegex(self.shell(project, f"PATH={SDK_PACKAGES}/.bin:$PATH npm test"), r"\bpass 1\b")
+
     def start_registry(self) -> http.server.HTTPServer:
         registry = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), EmptyRegistry))
         registry.asked = []

@@ -50,6 +50,7 @@ class Actors(GatewayTest):
         waiting = self.start("described", "waiting")
         self.client.request("POST", waiting + "/cancel", status=202)
         self.client.request("GET", waiting, status=None)
+        self.client.request("DELETE", "/v1/subjects/nobody", status=None)
         described = [
             each for item in DESCRIPTION["paths"].values() for key, each in item.items() if key != "parameters"
         ]

@@ -1,4 +1,5 @@
 """Each way of getting Signet does the main job in an empty folder outside of the checkout. The packages: test_debian_packages.py."""
+import itertools
 import json
 import os
 import pathlib
@@ -76,6 +77,20 @@ class Installing(OutsideTheCheckout):
                 self.assertIn(offered, self.do(shell, "-c", script).split(), shell)
         self.do("signet", "new", "bot", "greeter")
         self.bot_answers()
+        self.service_answers()
+
+    def service_answers(self):
+        self.do("signet", "new", "service", "shop")
+        command = "signet", "bot", "run", "shop", "--mqtt", "0", "--http", "0"
+        for _ in "first run", "restart":
+            with subprocess.Popen(command, cwd=self.work, env=self.env, stdout=subprocess.PIPE, text=True) as run:
+                try:
+                    requests = itertools.islice((line for line in run.stdout if line.startswith("curl ")), 3)
+                    _, status, count = [json.loads(self.do("sh", "-c", each)) for each in requests]
+                    self.assertEqual((status, count), ({"paid": True}, {"count": 9}))
+                finally:
+                    run.terminate()
+        self.do("python3", "-m", "unittest", "discover", "--start-directory", "shop")
 
     def test_npm(self):
         root, client = (

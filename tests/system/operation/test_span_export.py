@@ -16,9 +16,10 @@ import unittest.mock
 from tests.system.gateway.described_http import Client
 from tests.system.gateway.gateway_fixture import Gateway
 from tests.system.support.desk import PROGRAM, Desk
-from tests.system.support.node import make_certificate
+from tests.system.support.node import Node, make_certificate
 from tests.system.support.operating import Operating
-from tests.system.support.processes import wait_for
+from tests.system.support.processes import poll, wait_for
+from tests.system.support.talking import Talking
 
 INCLUDE = pathlib.Path("/usr/include")
 TRACE, PARENT = "1f" * 16, "2e" * 8
@@ -110,6 +111,54 @@ class Export(Desk, Operating):
         self.assertIn(re.fullmatch(f"00-{TRACE}-(.{{16}})-01", traceparent)[1], spans)
         self.assertNotRegex("".join(self.bodies), "oslo|saga|Not today|[0-9a-f]{64}")
         self.assertEqual(self.order("trace", TRACE)[0]["trace_id"], TRACE)
+
+
+class Refusals(Talking):
+    """The answers are those of the OTLP specification."""
+
+    def test_a_collector_with_its_own_authority_and_key_throttles_and_rejects(self):
+        answers = [
+            (429, '{"code":8,"message":"too many requests for key-0123456789"}'),
+            (200, '{"partialSuccess":{"rejectedSpans":"2","errorMessage":"over the limit"}}'),
+        ]
+        keys = []
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers["Content-Length"]))
+                status, body = answers[min(len(keys), 1)]
+                keys.append(self.headers["X-Api-Key"])
+                self.send_response_only(status)
+                self.send_header("Retry-After", "600")
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        here = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        collector, files = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Handler)), make_certificate(here)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(files["certificate"], files["key"])
+        collector.socket = tls.wrap_socket(collector.socket, server_side=True)
+        threading.Thread(target=collector.serve_forever, args=(0.05,), daemon=True).start()
+        self.addCleanup(collector.shutdown)
+        (here / "headers").write_text("\ufeff# the tenant\r\nX-Api-Key: key-0123456789\r\n\r\n")
+        settings = {
+            "tracing.endpoint": f"https://127.0.0.1:{collector.server_port}",
+            "tracing.headers_file": here / "headers",
+            "tracing.ca_file": files["certificate"],
+        }
+        self.node = self.enterContext(Node(settings, echo=True))
+        self.signet = self.node.signet
+        self.signet("id", "new", "alice")
+        self.send("alice", "echo", "hello")
+        wait_for(
+            "the refusal", lambda: "status 429: { code :8, message : too many requests for key-*" in self.node.words()
+        )
+        self.assertFalse(poll(lambda: len(keys) > 1, 2.5), "it has not waited")
+        self.node.stop()
+        self.node.start()
+        wait_for("the rejection", lambda: "rejected 2 spans: over the limit" in self.node.words())
+        self.assertEqual(set(keys), {"key-0123456789"})
 
 
 if __name__ == "__main__":

@@ -46,7 +46,7 @@ int tail_actor(const bot_flags& flags, const permalink& who, const common_flags&
       return report(current.error(), common);
     if (std::exchange(previous, current->raw) == current->raw)
       continue;
-    (void)print_bot_log(flags.data, flags.bot, seen, common, encoded_key(flags.user) + ": ");
+    (void)of_bots::print_bot_log(flags, seen, common, encoded_key(flags.user) + ": ");
     if (const auto code = of_bots::show_one(flags, who, common); code != exit_good || !flags.follow)
       return code;
     std::cout.flush();
@@ -83,7 +83,7 @@ result<permalink> find_actor(const bot_flags& flags) {
 void add_actor_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
   auto* actor =
-      app.add_subcommand("actor", "Inspect, query, stop and resume the keyed actors of a bot")->require_subcommand(1);
+      app.add_subcommand("actor", "Inspect, call and repair the keyed actors of a bot")->require_subcommand(1);
   const auto of_bot = [&](const char* name, const char* help, const std::string& more, std::function<int()> run) {
     auto* out = of_bots::add_subcommand(*actor, *flags, call, name, help,
                                         std::string{"signet actor "} + name + " clinic " + more, std::move(run));
@@ -110,6 +110,7 @@ void add_actor_commands(CLI::App& app, invocation& call) {
   of_one("stop", "Stop an actor from starting new turns; its messages wait",
          control_actor(admin::bots::pause, "stopped: a running turn finishes, and new messages wait"));
   of_one("resume", "Resume a stopped actor", control_actor(admin::bots::resume, "resumed"));
+  add_actor_edit_commands(*actor, call);
   add_query_commands(app, *actor, call);
 }
 

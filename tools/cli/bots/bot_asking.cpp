@@ -21,14 +21,62 @@ void say_list_is_incomplete(std::string_view items, const std::string& next) {
   std::cerr << "signet: not all " << items << " are shown; " << harmless(next) << "\n";
 }
 
-CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
-                         const std::string& shown, std::function<int()> run) {
+CLI::App* add_local_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
+                               const std::string& shown, std::function<int()> run) {
   auto* out = to.add_subcommand(name, help);
   add_data_of_running_node(*out, flags.data);
   add_json(*out, call);
   example(*out, shown);
   out->callback([run = std::move(run), &call] { call.code = run(); });
   return out;
+}
+
+/// SIGNET_NODE alone does not make a command remote, because it is often set for the commands of a client.
+CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
+                         const std::string& shown, std::function<int()> run) {
+  auto* out =
+      add_local_subcommand(to, flags, call, name, help, shown, [&to, &flags, &call, name, run = std::move(run)] {
+        if (to.get_subcommand(name)->count("--node") == 0)
+          return run();
+        auto remote = remote_node::connect(flags.as, flags.trust, call.flags);
+        if (!remote)
+          return report(remote.error(), call.flags);
+        flags.remote = std::move(*remote);
+        const auto code = run();
+        flags.remote.reset();
+        return code;
+      });
+  add_network(*out, call, flags.trust);
+  auto* as = out->add_option("--as", flags.as, "With --node: name of the local identity that has a grant for the bot")
+                 ->option_text("NAME");
+  auto* node = out->get_option("--node")->description("URL of a node to ask instead of the one on this machine");
+  node->needs(as)->excludes("--data");
+  as->needs(node);
+  return out;
+}
+
+status print_bot_log(const bot_flags& flags, std::uint64_t& seen, const common_flags& common, const std::string& of) {
+  auto said = ask(flags, admin::bots::tail, {.after = seen});
+  if (!said)
+    return std::unexpected(said.error());
+  if (seen == 0 && !said->runs_here && !said->covers_cluster)
+    std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
+  for (const auto& raw : said->raw["lines"]) {
+    const auto each = read_json<admin::bot_log_line>(raw);
+    if (each.number > seen + 1)
+      say_list_is_incomplete("log lines",
+                             "the node keeps only the newest ones in memory, and failures are also in its own log");
+    seen = each.number;
+    if (!each.line.starts_with(of))
+      continue;
+    if (common.json)
+      print(raw);
+    else
+      std::cout << utc_text(each.time_ms) << "  " << (each.node ? harmless(*each.node) + "  " : "")
+                << harmless(each.line) << "\n";
+  }
+  std::cout.flush();
+  return {};
 }
 
 result<bytes> load_program(const bot_flags& flags) {

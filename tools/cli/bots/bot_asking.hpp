@@ -4,6 +4,7 @@
 #include "messages/admin/bots.hpp"
 #include "messages/util/actor_keys.hpp"
 #include "tools/cli/ask_node.hpp"
+#include "tools/cli/bots/remote_node.hpp"
 #include "tools/cli/commands.hpp"
 
 #include <functional>
@@ -18,6 +19,8 @@ struct bot_flags {
   std::uint64_t letter = 0, release = 0;
   bool follow = false, allow_network = false, all = false, changed_fields = false, is_trial = false;
   bool may_reopen = false, force = false, moves = false;
+  tls_trust trust;
+  std::shared_ptr<remote_node> remote; ///< null: the node of `data` is asked
 };
 
 /// Adds the name of the bot to the request.
@@ -26,7 +29,10 @@ result<node_answer<Answer>> ask(const bot_flags& flags, const admin::endpoint<Re
                                 std::type_identity_t<Request> request = {}) {
   if constexpr (requires { request.bot; })
     request.bot = flags.bot;
-  return ask_node(flags.data, to, request);
+  if (!flags.remote)
+    return ask_node(flags.data, to, request);
+  const auto body = admin::request_text(to, request);
+  return read_answer<Answer>(ask_for_json([&] { return flags.remote->ask(to.path, body); }));
 }
 
 /// For a request that selects a release. It is repeated while the node loads that release, which the node limits.
@@ -61,8 +67,15 @@ int control(const bot_flags& flags, const common_flags& common, const admin::bot
 void say_list_is_incomplete(std::string_view items, const std::string& next);
 
 /// With --data and --json.
+CLI::App* add_local_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
+                               const std::string& shown, std::function<int()> run);
+/// Also with --node, --as and their options.
 CLI::App* add_subcommand(CLI::App& to, bot_flags& flags, invocation& call, const char* name, const char* help,
                          const std::string& shown, std::function<int()> run);
+
+/// What the bot has written since line `seen`, which moves on: the lines that begin with `of`.
+status print_bot_log(const bot_flags& flags, std::uint64_t& seen, const common_flags& common,
+                     const std::string& of = {});
 
 /// The program that runs now.
 result<bytes> load_program(const bot_flags& flags);

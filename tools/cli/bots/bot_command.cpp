@@ -105,7 +105,7 @@ int list_releases(const bot_flags& flags, const common_flags& common) {
 int tail(const bot_flags& flags, const common_flags& common) {
   std::uint64_t seen = 0;
   for (;;) {
-    if (auto printed = print_bot_log(flags.data, flags.bot, seen, common); !printed)
+    if (auto printed = print_bot_log(flags, seen, common); !printed)
       return report(printed.error(), common);
     if (!flags.follow)
       return exit_good;
@@ -133,32 +133,6 @@ int show_user(const bot_flags& flags, const common_flags& common) {
 
 } // namespace
 
-status print_bot_log(const std::filesystem::path& data, const std::string& bot, std::uint64_t& seen, const common_flags& common,
-                     const std::string& of) {
-  bot_flags flags;
-  flags.data = data.string();
-  flags.bot = bot;
-  auto said = ask(flags, admin::bots::tail, {.after = seen});
-  if (!said)
-    return std::unexpected(said.error());
-  if (seen == 0 && !said->runs_here && !said->covers_cluster)
-    std::cerr << "the bot is not running on this node; its log is on the leader (see signet cluster status)\n";
-  for (const auto& raw : said->raw["lines"]) {
-    const auto each = read_json<admin::bot_log_line>(raw);
-    if (each.number > seen + 1)
-      say_list_is_incomplete("log lines", "the node keeps only the newest ones in memory, and failures are also in its own log");
-    seen = each.number;
-    if (!each.line.starts_with(of))
-      continue;
-    if (common.json)
-      print(raw);
-    else
-      std::cout << utc_text(each.time_ms) << "  " << (each.node ? harmless(*each.node) + "  " : "") << harmless(each.line) << "\n";
-  }
-  std::cout.flush();
-  return {};
-}
-
 void add_bot_commands(CLI::App& app, invocation& call) {
   auto flags = std::make_shared<bot_flags>();
   auto* bot = app.add_subcommand("bot", "Deploy, inspect and operate bots");
@@ -170,7 +144,6 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   const auto for_user = [&](CLI::App* command, bool required) {
     command->add_option("--user", flags->user, "Identity name, alias or permalink of the person")
       ->check(not_empty())->required(required)->option_text("WHO");
-    add_home(*command, call);
   };
 
   auto* deployed = subcommand("deploy",
@@ -183,9 +156,9 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   add_actor_commands(app, call);
   deployed->add_option("FILE", flags->file, "Executable, script, or directory with a bot and its dependencies")->required();
   const auto signed_as = [&](CLI::App* command) {
-    command->add_option("--as", flags->as, "Sign as this local identity, the bot's owner (default: act as the cluster operator)")
-      ->option_text("NAME");
-    add_home(*command, call);
+    auto* as = command->get_option("--as");
+    as->description("Sign as this local identity, the bot's owner; with --node, the identity that has a grant for the bot");
+    as->remove_needs(command->get_option("--node"));
   };
   signed_as(deployed);
   deployed->add_flag("--changed-fields", flags->changed_fields, "Deploy even if a field of the stored state has changed its name or type");
@@ -198,7 +171,7 @@ void add_bot_commands(CLI::App& app, invocation& call) {
   back->add_flag("--reopen", flags->may_reopen, "Roll back even if that opens types or queries that the current release restricts");
   back->add_flag("--move", flags->moves, "Also move the invocations that are pinned to the release that it leaves, as signet bot move does");
   signed_as(back);
-  auto* given = named(subcommand("hand-over", "Transfer the ownership of a bot, as the cluster operator",
+  auto* given = named(add_local_subcommand(*bot, *flags, call, "hand-over", "Transfer the ownership of a bot, as the cluster operator",
                                  "signet bot hand-over greeter --to bob",
                                  [=, &call] { return order(*flags, call.flags, admin::bots::hand_over, flags->bot + " has a new owner"); }));
   given->add_option("--to", flags->user, "Identity name, alias or permalink of the new owner (default: the cluster operator)")

@@ -119,7 +119,6 @@ void add_bot_config(CLI::App& bot, invocation& call) {
   many("--allow-client", flags->clients, "CLIENT=WHO",
        "Let this identity, given as an alias or permalink, use what open_to_clients opens to the name CLIENT");
   many("--unset", flags->unset, "WHAT", "Remove this setting, secret, host, address, CLIENT or CLIENT=WHO");
-  add_home(*config, call);
 }
 
 } // namespace signet::cli

@@ -26,13 +26,25 @@ struct owner_key {
   cluster_id cluster;
   signing_key key;
 };
+
+/// The holder of a grant signs only for a bot that it owns.
+result<bool> signs_as_owner(const bot_flags& flags) {
+  if (!flags.remote)
+    return !flags.as.empty();
+  const auto shown = ask(flags, admin::bots::show);
+  if (!shown && shown.error().code != ec::not_found)
+    return std::unexpected(shown.error());
+  return shown && shown->owner == flags.remote->who().hex();
+}
+
 result<std::optional<owner_key>> find_owner(const bot_flags& flags, const common_flags& common) {
-  if (flags.as.empty())
-    return std::optional<owner_key>{};
-  auto picture = ask_status(flags.data);
-  if (!picture)
-    return std::unexpected(picture.error());
-  const auto cluster = cluster_id::parse(picture->cluster);
+  if (const auto signs = signs_as_owner(flags); !signs || !*signs)
+    return signs.transform([](bool) { return std::optional<owner_key>{}; });
+  const auto named = flags.remote ? flags.remote->cluster().hex()
+                                  : ask_status(flags.data).transform([](const auto& node) { return node.cluster; });
+  if (!named)
+    return std::unexpected(named.error());
+  const auto cluster = cluster_id::parse(*named);
   const auto at = home::find(common.home);
   auto who = at.load(flags.as);
   if (!who || !cluster)
@@ -67,7 +79,7 @@ status upload(const bot_flags& flags, const digest& program, bytes_view file) {
                                           .size = file.size(),
                                           .part = static_cast<std::uint32_t>(part),
                                           .data = to_base64url(data)};
-    if (auto stored = ask_node(flags.data, admin::bots::store, what); !stored)
+    if (auto stored = ask(flags, admin::bots::store, what); !stored)
       return std::unexpected(stored.error());
   }
   return {};
@@ -270,7 +282,9 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
             << "\n  identity " << identity << "\n";
   print_client_access(flags, *manifest);
   print_pins_after_deployment(flags);
-  std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot << "\n";
+  if (!flags.is_trial || !is_open_to_clients(*manifest))
+    std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot
+              << "\n";
   return exit_good;
 }
 

@@ -142,7 +142,6 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
   move->add_option("--release", flags->bot.release, "Release to move them to (default: the current release)")
       ->option_text("N");
   move->add_flag("--force", flags->bot.force, "Move them even if a replay cannot show that the release matches");
-  add_home(*move, call);
 
   auto* cancel = of_bots::add_subcommand(
       bot, flags->bot, call, "cancel",
@@ -161,7 +160,6 @@ void add_bot_lifecycle(CLI::App& bot, invocation& call) {
       ->option_text("N");
   cancel->add_flag("--force", flags->bot.force,
                    "Also interrupt a compensation; with --letter, do not check that the current release matches");
-  add_home(*cancel, call);
 
   auto* remove = of_bots::add_subcommand(
       bot, flags->bot, call, "remove", "Permanently delete a bot with its state, pending work and releases",

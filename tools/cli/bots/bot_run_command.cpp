@@ -8,6 +8,8 @@
 #include "tools/cli/bots/bot_deploy_command.hpp"
 #include "tools/cli/bots/bot_directory.hpp"
 #include "tools/cli/bots/bot_program.hpp"
+#include "tools/cli/bots/client_access_output.hpp"
+#include "tools/cli/bots/trial_gateway.hpp"
 #include "tools/cli/client_library.hpp"
 
 #include <algorithm>
@@ -30,7 +32,7 @@ constexpr unsigned compile_seconds = 300;
 
 struct run_flags {
   std::string file, data = "signet-data", as;
-  std::uint16_t mqtt = 1883;
+  std::uint16_t mqtt = 1883, http = 8080;
 };
 
 /// What is deployed: the file itself, or what the compiler makes of a source.
@@ -106,8 +108,9 @@ std::optional<std::string> changed_at(const fs::path& file) {
   return missing ? std::nullopt : std::optional{std::to_string(time.time_since_epoch().count())};
 }
 
-/// A node of `signet dev` has no configuration file. Only there are the checks of `signet bot deploy` skipped.
-int deploy_trial(const run_flags& run, const fs::path& program, const common_flags& common) {
+/// A node of `signet dev` has no configuration file. Only there are the checks of `signet bot deploy` skipped, and is HTTP served.
+int deploy_trial(const run_flags& run, const fs::path& program, const bots::program_manifest& manifest, trial_gateway& http,
+                 const common_flags& common) {
   const auto settings = ask_node(run.data, admin::settings::show);
   if (!settings)
     return report(settings.error(), common);
@@ -115,10 +118,15 @@ int deploy_trial(const run_flags& run, const fs::path& program, const common_fla
   flags.data = run.data;
   flags.file = program.string();
   flags.as = run.as;
+  flags.bot = manifest.name;
   flags.is_trial = true;
-  flags.allow_network = flags.changed_fields =
-    std::ranges::none_of(*settings, [](const auto& each) { return each.source.starts_with("line "); });
-  return of_bots::deploy(std::move(flags), common);
+  const bool is_for_development = std::ranges::none_of(*settings, [](const auto& each) { return each.source.starts_with("line "); });
+  flags.allow_network = flags.changed_fields = is_for_development;
+  const auto code = of_bots::deploy(flags, common);
+  if (code == exit_good && is_for_development && of_bots::is_open_to_clients(manifest))
+    if (const auto served = http.serve(flags, manifest, run.http); !served)
+      report(served.error(), common);
+  return code;
 }
 
 int run_bot(const run_flags& flags, const common_flags& common) {
@@ -130,7 +138,9 @@ int run_bot(const run_flags& flags, const common_flags& common) {
   if (!node)
     return report(node.error(), common);
   const auto program = fs::absolute(data / "bot-in-development");
-  std::string bot;
+  of_bots::bot_flags bot;
+  bot.data = flags.data;
+  auto http = std::make_unique<trial_gateway>();
   std::uint64_t seen = 0;
   std::optional<std::string> deployed_from;
   while (*node == 0 ? is_ready(data) : ::waitpid(*node, nullptr, WNOHANG) == 0) {
@@ -141,14 +151,15 @@ int run_bot(const run_flags& flags, const common_flags& common) {
       const auto manifest = built ? describe_program(*built) : std::unexpected(built.error());
       if (!manifest) {
         report(manifest.error(), common);
-      } else if (deploy_trial(flags, *built, common) == exit_good || bot.empty()) {
-        bot = manifest->name;
+      } else if (deploy_trial(flags, *built, *manifest, *http, common) == exit_good || bot.bot.empty()) {
+        bot.bot = manifest->name;
       }
     }
-    if (!bot.empty())
-      (void)print_bot_log(data, bot, seen, common);
+    if (!bot.bot.empty())
+      (void)of_bots::print_bot_log(bot, seen, common);
     if (!stop.come_within(200ms))
       continue;
+    http.reset();
     if (*node != 0) {
       ::kill(*node, SIGTERM);
       ::waitpid(*node, nullptr, 0);
@@ -181,6 +192,8 @@ void add_bot_run(CLI::App& bot, invocation& call) {
   run->add_option("--data", flags->data, "Data directory of the node; a node that is already running there is reused")
     ->capture_default_str()->option_text("DIR");
   run->add_option("--mqtt", flags->mqtt, "MQTT port of the node, if this command starts one")->capture_default_str()->option_text("PORT");
+  run->add_option("--http", flags->http, "HTTP port for a bot that opens actors to clients; 0 selects a free port")
+    ->capture_default_str()->option_text("PORT");
   run->add_option("--as", flags->as, "Sign the deployments as this local identity")->option_text("NAME");
   add_home(*run, call);
   example(*run, "signet bot run echo.cpp");

@@ -17,4 +17,8 @@ void warn_of_misplaced_names(const bot_flags& flags, const admin::bots::configur
 /// Prints nothing if every kind is closed.
 void print_client_access(const bot_flags& flags, const bots::program_manifest& manifest);
 
+inline bool is_open_to_clients(const bots::program_manifest& manifest) {
+  return !manifest.open_to_clients.empty() || !manifest.open_to_named_clients.empty();
+}
+
 } // namespace signet::cli::of_bots

@@ -55,15 +55,18 @@ int list_invocations(const invocation_flags& flags, const common_flags& common) 
   return exit_good;
 }
 
-auto ask_invocation(const invocation_flags& flags, std::uint64_t letter) {
-  return of_bots::ask(flags, admin::invocations::show, {.actor = flags.user, .letter = letter});
+auto ask_invocation(const invocation_flags& flags) {
+  return of_bots::ask(flags, admin::invocations::show, {.actor = flags.user});
 }
 
-int show_finished_invocation(const invocation_flags& flags, const common_flags& common) {
-  auto shown = of_bots::ask(flags, admin::invocations::show, {.record = flags.record});
+/// Of a finished invocation or a dead letter.
+int show_with_contents(const invocation_flags& flags, const common_flags& common) {
+  const admin::invocations::show_request which{.letter = flags.record.empty() ? flags.letter : 0,
+                                               .record = flags.record};
+  auto shown = of_bots::ask(flags, admin::invocations::show, which);
   if (!shown)
     return report(shown.error(), common);
-  const auto contents = of_bots::ask(flags, admin::bots::contents, {.record = flags.record});
+  const auto contents = of_bots::ask(flags, admin::invocations::contents, which);
   if (!contents)
     return report(contents.error(), common);
   shown->raw.update(contents->raw);
@@ -74,11 +77,11 @@ int show_finished_invocation(const invocation_flags& flags, const common_flags& 
 }
 
 int show_selected_invocation(const invocation_flags& flags, const common_flags& common) {
-  if (!flags.record.empty())
-    return show_finished_invocation(flags, common);
-  if (flags.user.empty() && flags.letter == 0)
+  if (!flags.record.empty() || flags.letter != 0)
+    return show_with_contents(flags, common);
+  if (flags.user.empty())
     throw CLI::RequiredError{"ACTOR, --letter or --record"};
-  return of_bots::print_answer(ask_invocation(flags, flags.letter), common, print_invocation);
+  return of_bots::print_answer(ask_invocation(flags), common, print_invocation);
 }
 
 /// Whether it has ended. The order is repeated, because a turn that was ending may have begun another wait.
@@ -92,7 +95,7 @@ result<bool> kill_and_wait(const invocation_flags& flags, const admin::invocatio
         return std::unexpected(ordered.error());
     }
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    const auto current = ask_invocation(flags, 0);
+    const auto current = ask_invocation(flags);
     if (!current && current.error().code != ec::not_found)
       return std::unexpected(current.error());
     if (!current || current->invocation.id != target.id)
@@ -114,7 +117,7 @@ result<std::uint64_t> find_letter_of(invocation_flags flags, const admin::invoca
 }
 
 int kill_invocation(const invocation_flags& flags, const common_flags& common) {
-  const auto target = ask_invocation(flags, 0);
+  const auto target = ask_invocation(flags);
   const auto has_ended = target.and_then([&](const auto& shown) { return kill_and_wait(flags, shown.invocation); });
   const auto letter =
       has_ended.and_then([&](bool is_over) { return is_over ? find_letter_of(flags, target->invocation) : 0; });
@@ -185,13 +188,13 @@ void add_invocation_commands(CLI::App& app, invocation& call) {
                    "Show this finished invocation instead, as listed by signet invocation list")
       ->option_text("RECORD");
 
-  of_bots::add_subcommand(app, *flags, call, "console",
-                          "Print a link to the console's pages on invocations; it works on this machine for 30 minutes",
-                          "signet console --data signet-data", [flags, &call] {
-                            return of_bots::print_answer(
-                                ask_node(flags->data, admin::invocations::make_console_link), call.flags,
-                                [](const auto& link) { std::cout << harmless(link.url) << "\n"; });
-                          });
+  of_bots::add_local_subcommand(
+      app, *flags, call, "console",
+      "Print a link to the console's pages on invocations; it works on this machine for 30 minutes",
+      "signet console --data signet-data", [flags, &call] {
+        return of_bots::print_answer(ask_node(flags->data, admin::invocations::make_console_link), call.flags,
+                                     [](const auto& link) { std::cout << harmless(link.url) << "\n"; });
+      });
 }
 
 } // namespace signet::cli

@@ -30,7 +30,7 @@ void print_field(std::string_view name, const std::string& text) {
   std::cout << fmt::format("  {:<10} {}\n", name, text);
 }
 
-std::string payload_text(const admin::bots::payload& what) {
+std::string payload_text(const admin::invocations::payload& what) {
   if (what.type.empty())
     return harmless(what.kind) + " (no contents are stored)";
   return harmless(what.kind + " " + what.type + ": " + what.text.value_or("base64url " + what.base64url.value_or("")));
@@ -84,6 +84,9 @@ void print_invocation(const admin::invocations::details& what) {
             << (entry.record ? " " + age + " ago" : " for " + age) << "\n";
   print_field("started", utc_text(entry.started_ms));
   print_field("release", std::to_string(entry.release));
+  if (what.current_release)
+    print_field("pinned", "the bot runs release " + std::to_string(*what.current_release) +
+                              ", which this invocation uses only after signet bot move");
   if (const auto wait = invocation_wait_text(entry); !wait.empty())
     print_field(entry.waits_for.empty() ? "details" : "waits for", wait);
   if (entry.last_failure) {
@@ -110,8 +113,8 @@ void print_invocation(const admin::invocations::details& what) {
                      (each.effects.empty() ? "" : fmt::format("; effects: {}", fmt::join(each.effects, ", ")))));
 }
 
-void print_contents(const admin::bots::invocation_contents& what) {
-  print_field("input", what.input ? payload_text(*what.input) : "its first turn was not found in the log");
+void print_contents(const admin::invocations::invocation_contents& what) {
+  print_field("input", what.input ? payload_text(*what.input) : "it was not found in the log");
   for (const auto& each : what.results)
     print_field(&each == what.results.data() ? "result" : "", payload_text(each));
 }

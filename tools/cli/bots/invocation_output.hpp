@@ -12,6 +12,6 @@ std::string failure_text(const admin::invocations::failure& what);
 bool is_finished_state(std::string_view state);
 void print_invocation_table(const admin::invocations::page& page);
 void print_invocation(const admin::invocations::details& what);
-void print_contents(const admin::bots::invocation_contents& what);
+void print_contents(const admin::invocations::invocation_contents& what);
 
 } // namespace signet::cli

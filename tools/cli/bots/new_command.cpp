@@ -1,4 +1,4 @@
-// signet new bot: copies a project template from the installed SDK.
+// signet new bot|service: copies a project template from the installed SDK.
 
 #include "tools/cli/bots/bot_commands.hpp"
 #include "tools/cli/client_library.hpp"
@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iostream>
 #include <nlohmann/json.hpp>
+#include <spdlog/fmt/fmt.h>
 
 namespace signet::cli {
 namespace {
@@ -16,7 +17,8 @@ constexpr std::string_view template_name = "greeter";
 constexpr std::size_t template_file_bytes_max = 1U << 20;
 
 struct new_bot_flags {
-  std::string name, language = "cpp";
+  std::string name, language;
+  bool is_service = false;
 };
 
 bool is_identifier(const std::string& name) {
@@ -31,11 +33,14 @@ std::string renamed(std::string text, const std::string& name) {
   return text;
 }
 
+/// Files that exist are kept, so the first of several templates wins.
 status copy_template(const fs::path& from, const std::string& name) {
   for (const auto& each : fs::recursive_directory_iterator(from)) {
     if (!each.is_regular_file())
       continue;
     const auto to = fs::path(name) / renamed(fs::relative(each.path(), from).string(), name);
+    if (fs::exists(to))
+      continue;
     std::error_code ignored; // write_file reports it
     fs::create_directories(to.parent_path(), ignored);
     auto written = read_file(each.path(), template_file_bytes_max).and_then([&](const bytes& raw) {
@@ -49,10 +54,15 @@ status copy_template(const fs::path& from, const std::string& name) {
 }
 
 void print_next_steps(const new_bot_flags& flags, const fs::path& sdk) {
-  const auto& [name, language] = flags;
+  const auto& [name, language, is_service] = flags;
   const auto source = language == "cpp" ? name + ".cpp" : language == "python" ? "bot.py" : "src/bot.ts";
-  std::cout << "created an example bot in " << name << "/; its source is " << name << "/" << source << "\n"
-            << "  cd " << name << "\n";
+  std::cout << "created an example " << (is_service ? "service" : "bot") << " in " << name << "/; its source is "
+            << name << "/" << source << "\n";
+  if (is_service && language == "python") {
+    std::cout << "  signet bot run " << name << "     serves it on a local node, and prints requests to try\n";
+    return;
+  }
+  std::cout << "  cd " << name << "\n";
   if (language == "cpp")
     std::cout << "  cmake -B build -G Ninja -DCMAKE_PREFIX_PATH=" << sdk.string() << "\n"
               << "  cmake --build build && ctest --test-dir build\n"
@@ -66,7 +76,7 @@ void print_next_steps(const new_bot_flags& flags, const fs::path& sdk) {
 }
 
 int new_bot(const new_bot_flags& flags, const common_flags& common) {
-  const auto& [name, language] = flags;
+  const auto& [name, language, is_service] = flags;
   if (!is_identifier(name))
     return report({ec::configuration, "invalid name \"" + name +
                                           "\": a bot's name must start with a letter and contain only a-z, 0-9 and _" +
@@ -78,10 +88,11 @@ int new_bot(const new_bot_flags& flags, const common_flags& common) {
   if (!sdk)
     return report(sdk.error(), common);
   const auto from = *sdk / "share/signet" / (language == "cpp" ? "template" : "template-" + language);
-  if (!fs::is_directory(from))
-    return report({ec::not_found, "the SDK has no template " + from.string() + "; install the SDK of this release"},
+  const auto first = is_service ? *sdk / "share/signet" / ("service-" + language) : from;
+  if (!fs::is_directory(from) || !fs::is_directory(first))
+    return report({ec::not_found, "the SDK has no template " + first.string() + "; install the SDK of this release"},
                   common);
-  if (const auto copied = copy_template(from, name); !copied) {
+  if (const auto copied = copy_template(first, name).and_then([&] { return copy_template(from, name); }); !copied) {
     std::error_code ignored;
     fs::remove_all(name, ignored); // half a project would keep the command from being repeated
     return report(copied.error(), common);
@@ -96,18 +107,25 @@ int new_bot(const new_bot_flags& flags, const common_flags& common) {
 } // namespace
 
 void add_new_commands(CLI::App& app, invocation& call) {
-  auto flags = std::make_shared<new_bot_flags>();
   auto* made = app.add_subcommand("new", "Create a project from a template");
   made->require_subcommand(1);
-  auto* bot = made->add_subcommand("bot", "Create a directory with a bot in C++, Python or TypeScript, and its test");
-  bot->add_option("NAME", flags->name, "Name of the bot and its directory: a-z, 0-9 and _, starting with a letter")
-      ->required();
-  bot->add_option("--language", flags->language, "Language of the bot: cpp (the default), python or typescript")
-      ->check(CLI::IsMember({"cpp", "python", "typescript"}))
-      ->option_text("LANGUAGE");
-  add_json(*bot, call);
-  example(*bot, "signet new bot greeter --language typescript");
-  bot->callback([flags, &call] { call.code = new_bot(*flags, call.flags); });
+  const auto add = [&](const std::string& what, const char* help, const std::vector<std::string>& languages) {
+    auto flags = std::make_shared<new_bot_flags>("", languages.front(), what == "service");
+    auto* command = made->add_subcommand(what, help);
+    command
+        ->add_option("NAME", flags->name, "Name of the bot and its directory: a-z, 0-9 and _, starting with a letter")
+        ->required();
+    command
+        ->add_option("--language", flags->language, fmt::format("Language of the bot: {}", fmt::join(languages, ", ")))
+        ->check(CLI::IsMember(languages))
+        ->option_text("LANGUAGE");
+    add_json(*command, call);
+    example(*command, "signet new " + what + (flags->is_service ? " shop" : " greeter") + " --language typescript");
+    command->callback([flags, &call] { call.code = new_bot(*flags, call.flags); });
+  };
+  add("bot", "Create a directory with a bot that answers messages, and its test", {"cpp", "python", "typescript"});
+  add("service", "Create a directory with an actor and a workflow that answer over HTTP, and their test",
+      {"python", "typescript"});
 }
 
 } // namespace signet::cli

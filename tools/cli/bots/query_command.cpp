@@ -67,7 +67,7 @@ int query_as_operator(const query_flags& flags, const common_flags& common) {
   });
   if (!said)
     return report(said.error(), common);
-  if (const auto node = ask_status(flags.bot.data); node && !node->ready)
+  if (const auto node = flags.bot.remote ? fail(ec::not_found) : ask_status(flags.bot.data); node && !node->ready)
     std::cerr << "signet: warning: this node is not ready, so the reply may be out of date; see signet status\n";
   if (said->failure)
     return print_query_reply({query_reply::kind::failed, "the query has failed: " + *said->failure}, common);
@@ -107,7 +107,6 @@ void add_query_commands(CLI::App& app, CLI::App& actor, invocation& call) {
   inspected->add_option("BOT", flags->bot.bot, "Name of the bot")->required();
   inspected->add_option("ACTOR", flags->actor, "The actor as KIND/KEY, or user/WHO for a conversation")->required();
   add_query_arguments(*inspected, *flags);
-  add_home(*inspected, call);
 }
 
 } // namespace signet::cli

@@ -34,14 +34,14 @@ void print_trace(const admin::invocations::trace_tree& tree) {
   }
 }
 
-int show_trace(const std::string& data, admin::invocations::trace_search search, const common_flags& common) {
+int show_trace(const of_bots::bot_flags& flags, admin::invocations::trace_search search, const common_flags& common) {
   while (!search.is_complete) {
-    const auto further = ask_node(data, admin::invocations::search_trace, search);
+    const auto further = of_bots::ask(flags, admin::invocations::search_trace, search);
     if (!further)
       return report(further.error(), common);
     search = static_cast<const admin::invocations::trace_search&>(*further);
   }
-  return of_bots::print_answer(ask_node(data, admin::invocations::show_trace, search), common, print_trace);
+  return of_bots::print_answer(of_bots::ask(flags, admin::invocations::show_trace, search), common, print_trace);
 }
 
 } // namespace
@@ -51,7 +51,7 @@ void add_trace_command(CLI::App& app, invocation& call) {
   auto id = std::make_shared<std::string>();
   of_bots::add_subcommand(app, *flags, call, "trace",
                           "Show the turns, calls, steps and replies that a message has caused", "signet trace LINK",
-                          [flags, id, &call] { return show_trace(flags->data, {*id}, call.flags); })
+                          [flags, id, &call] { return show_trace(*flags, {*id}, call.flags); })
       ->add_option("LINK", *id, "Link of the message, as printed by signet send --json, or an OpenTelemetry trace id")
       ->required();
 }

@@ -2,8 +2,10 @@
 
 #include "clients/cpp/monitoring.hpp"
 #include "actors/admin/routes.hpp"
+#include "messages/admin/cluster.hpp"
 #include "messages/admin/watchers.hpp"
 #include "messages/util/json_input.hpp"
+#include "storage/views/level.hpp"
 #include "tools/cli/ask_node.hpp"
 #include "tools/cli/client_library.hpp"
 #include "tools/cli/commands.hpp"
@@ -18,7 +20,8 @@ namespace {
 using namespace std::chrono_literals;
 
 struct monitor_flags {
-  std::string data = "signet-data", who, as, listen;
+  std::string data = "signet-data", who, as, listen, role;
+  std::vector<std::string> bots;
   std::uint64_t days = 30;
   bool metrics = false, tree = false;
   tls_trust trust;
@@ -30,21 +33,36 @@ std::string until(const admin::watchers::permission& grant, bool watches = true)
   return !grant.ends_ms ? "revoked" : (watches ? "until " : "expired ") + utc_text(*grant.ends_ms);
 }
 
+void print_grant(const monitor_flags& flags, const std::string& bot, const admin::watchers::permission& done) {
+  if (!done.ends_ms)
+    std::cout << flags.who << " may no longer " << (bot.empty() ? "monitor the cluster or operate any bot" : "operate " + bot) << "\n";
+  else if (bot.empty())
+    std::cout << flags.who << " may monitor the cluster " << until(done)
+              << "\nnext, on the machine with their keys:  signet monitor --as NAME --node URL\n";
+  else
+    std::cout << flags.who << " may " << (done.role == admin::watchers::full_role ? "deploy and change " : "read ") << bot << " " << until(done)
+              << "\nnext, on the machine with their keys:  signet invocation list " << bot << " --as NAME --node URL\n";
+}
+
 int say(const monitor_flags& flags, const common_flags& common, bool grants) {
   const auto who = home::find(common.home).resolve(flags.who);
   if (!who)
     return report(who.error(), common);
-  const auto done = grants ? ask_node(flags.data, admin::watchers::grant, {.who = who->hex(), .days = flags.days})
-                           : ask_node(flags.data, admin::watchers::revoke, {.who = who->hex()});
-  if (!done)
-    return report(done.error(), common);
-  if (common.json)
-    print(done->raw);
-  else if (!done->ends_ms)
-    std::cout << flags.who << " may no longer monitor the cluster\n";
-  else
-    std::cout << flags.who << " may monitor the cluster " << until(*done)
-              << "\nnext, on the machine with their keys:  signet monitor --as NAME --node URL\n";
+  // A node of an earlier release would ignore the bot, and change the grant for monitoring instead.
+  if (const auto known = flags.bots.empty() ? fail(ec::not_found) : ask_node(flags.data, admin::cluster::show);
+      known && known->level < storage::level_of_operators)
+    return report({ec::configuration, "grants for bots need cluster feature level 5; finish the rolling upgrade first"}, common);
+  for (const auto& bot : flags.bots.empty() ? std::vector<std::string>{""} : flags.bots) {
+    const auto role = bot.empty() ? "" : flags.role.empty() ? std::string{admin::watchers::read_role} : flags.role;
+    const auto done = grants ? ask_node(flags.data, admin::watchers::grant, {.who = who->hex(), .days = flags.days, .bot = bot, .role = role})
+                             : ask_node(flags.data, admin::watchers::revoke, {.who = who->hex(), .bot = bot});
+    if (!done)
+      return report(done.error(), common);
+    if (common.json)
+      print(done->raw);
+    else
+      print_grant(flags, bot, *done);
+  }
   return exit_good;
 }
 
@@ -60,7 +78,8 @@ int list(const monitor_flags& flags, const common_flags& common) {
     std::cout << "there are no monitoring grants\n";
   for (const auto& each : *all) {
     const auto who = permalink::parse(each.granted.who);
-    std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each.granted, each.watches) << "\n";
+    std::cout << (who ? home::find(common.home).name_of(*who) : "?") << "  " << until(each.granted, each.watches)
+              << (each.granted.bot ? harmless("  bot " + *each.granted.bot + "  role " + each.granted.role.value_or("")) : "") << "\n";
   }
   return exit_good;
 }
@@ -166,12 +185,20 @@ void add_monitor_commands(CLI::App& app, invocation& call) {
     example(*command, shown);
     return command;
   };
-  auto* granted = at_node("grant", "Allow an identity to monitor all nodes remotely", "signet monitor grant carol --days 14");
+  auto* granted = at_node("grant", "Allow an identity to monitor all nodes remotely, or to operate named bots",
+                          "signet monitor grant carol --days 14\n  signet monitor grant ci --bot shop --role full");
   granted->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
   granted->add_option("--days", flags->days, "Days until the grant expires")->capture_default_str()->option_text("N");
-  auto* revoked = at_node("revoke", "Revoke a monitoring grant immediately, including on open connections", "signet monitor revoke carol");
+  const auto add_bots = [&](CLI::App* command, const char* help) {
+    return command->add_option("--bot", flags->bots, help)->check(not_empty())->allow_extra_args(false)->option_text("NAME");
+  };
+  auto* bots = add_bots(granted, "Instead of monitoring, allow the commands for this bot with --node; it need not be deployed yet");
+  granted->add_option("--role", flags->role, "read (the default) shows the bot with its data; full also deploys and changes it")
+    ->check(CLI::IsMember({"read", "full"}))->needs(bots)->option_text("ROLE");
+  auto* revoked = at_node("revoke", "Revoke the grants of an identity immediately, including on open connections", "signet monitor revoke carol");
   revoked->add_option("WHO", flags->who, "Identity name, alias or permalink of the person")->required();
-  auto* listed = at_node("list", "List current and past monitoring grants", "signet monitor list");
+  add_bots(revoked, "Revoke only the grant for this bot");
+  auto* listed = at_node("list", "List current and past grants", "signet monitor list");
 
   monitor->callback([=, &call] {
     if (granted->parsed())
