@@ -83,6 +83,11 @@ std::string compact_json(std::string_view text) {
   return out;
 }
 
+bool is_versioned_state(const nlohmann::json& state) {
+  return state.size() == 2 && state.contains("$state") && state.contains("$version") &&
+         state["$version"].is_number_unsigned() && state["$version"] != 0;
+}
+
 result<bot_memory> read_new_state(const std::string& text, const bot_memory& current) {
   const auto parsed = parse_json(text);
   if (parsed.is_discarded())
@@ -101,8 +106,11 @@ result<bot_memory> read_new_state(const std::string& text, const bot_memory& cur
   if (!current.data.empty() && !current.json)
     return refuse_edit("this actor has a binary state. Give it as {\"$bytes\": BASE64URL}, or repair it with a handler "
                        "and signet actor call");
-  if (parse_json(as_text(current.data)).contains("$version") && !parsed.contains("$version"))
-    return refuse_edit("this actor's state has a version. Give it as {\"$version\": N, \"$state\": STATE}");
+  const bool has_version = parsed.contains("$version") || parsed.contains("$state");
+  if (has_version ? !is_versioned_state(parsed) : parse_json(as_text(current.data)).contains("$version"))
+    return refuse_edit(
+        "this actor's state has a version. Give exactly {\"$version\": N, \"$state\": STATE}, where N is "
+        "the number that its kind declares for this form, or 1 for the form before the first migration");
   return bot_memory{true, to_bytes(as_bytes(compact_json(text)))};
 }
 

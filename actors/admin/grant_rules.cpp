@@ -159,9 +159,9 @@ result<permitted_command> check_grant(const storage::read_txn& txn, const remote
   const bool needs_full = rule->needs == change || rule->needs == any_change;
   if (!may_read || (needs_full && !may_change))
     return fail(ec::not_authorized, std::string{may_read ? "this identity's grant is read-only"
-                                                         : "this identity has no grant for this bot"} +
+                                                         : "this identity has no grant for a bot of this name"} +
                                         "; an operator gives one with: signet monitor grant " + command.who.hex() +
-                                        " --bot NAME" + (needs_full ? " --role full" : ""));
+                                        " --bot NAME" + (needs_full ? ", and --role full for changes" : ""));
   if (command.path != admin::bots::path)
     return out;
   return sandbox_guard{txn, named->bot}.check(request).transform([&] { return out; });

@@ -116,7 +116,7 @@ void context::check_returned_value() const {
 const permalink& context::user() const {
   if (!parts_.request.actor.empty() && parts_.request.query.empty() && parts_.person().is_zero() &&
       !parts_.is_detached())
-    throw error{"no person is behind this turn of an actor"};
+    throw error{"no person is behind this turn of an actor, so c.reply has no recipient; use c.send"};
   return parts_.person();
 }
 

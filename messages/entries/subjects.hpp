@@ -15,6 +15,7 @@ inline constexpr std::size_t subject_name_bytes_max = 128;
 inline constexpr std::size_t subject_prefix_bytes = 16;
 /// In which a client names the subject, and a handler finds that name.
 inline constexpr std::string_view subject_header = "signet-subject";
+inline constexpr std::string_view erased_subject_sentence = "This subject was erased; use another name for new data.";
 
 /// configuration: the name is not valid. The error does not quote it.
 result<permalink> subject_id(const permalink& owner, std::string_view name);

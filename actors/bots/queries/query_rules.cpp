@@ -4,10 +4,12 @@
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/requests/client_access.hpp"
+#include "messages/entries/subjects.hpp"
 #include "messages/envelope/canonical.hpp"
 #include "signet/turn_json.hpp"
 #include "storage/views/actors.hpp"
 #include "storage/views/erased.hpp"
+#include "storage/views/pending_erasures.hpp"
 #include "storage/views/read.hpp"
 
 #include <algorithm>
@@ -89,6 +91,10 @@ or_query_outcome<bots::turn_request> make_query_request(const storage::read_txn&
                                                         std::span<const bots::rows_wanted> reads) {
   if (query.text.size() > bots::mail_bytes_max)
     return std::unexpected(query_failed("its text has more than " + std::to_string(bots::mail_bytes_max) + " bytes"));
+  // Without its subject, a handler could take the query for that of an operator.
+  if (!query.subject.is_zero() &&
+      (storage::is_erased(txn, query.subject) || storage::is_being_erased(txn, query.subject)))
+    return std::unexpected(query_outcome{query_outcome::kind::refused, std::string{erased_subject_sentence}});
   bots::turn_request out;
   out.bot = query.bot;
   out.user = id_of_actor(query.actor);

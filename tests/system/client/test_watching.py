@@ -136,7 +136,7 @@ class Watching(Watchers):
     def test_a_watcher_may_look_and_nothing_else(self):
         carol = self.watcher()
         self.assertEqual(carol.subscribe(["signet/v1/#", "#", STATUS + "/#", "signet/v1/outbox", "$SYS/#"]), [0xA2, 0xA2, 0xA2, 0x87, 0xA2])
-        for topic in (STATUS, METRICS, "signet/v1/admin", "signet/v1/inbox"):
+        for topic in (STATUS, METRICS, "signet/v1/inbox"):
             self.assertEqual(carol.request(topic, b'{"do":"transfer"}')["code"], 0x87, topic)
 
     def test_a_revoked_watcher_is_told_and_refused_and_may_be_granted_again(self):

@@ -113,7 +113,9 @@ int print_call_outcome(const admin::actors::call_progress& call, const common_fl
   if (call.refusal)
     std::cerr << "signet: the call was refused: " << harmless(*call.refusal) << "\n";
   if (call.failure)
-    std::cerr << "signet: the call has failed: " << harmless(*call.failure) << "; see: signet bot dead-letters "
+    std::cerr << "signet: the call has failed: " << harmless(*call.failure)
+              << "\n  next: it is a dead letter, which signet bot retry "
+              << "runs again, so retry or drop it instead of repeating the call; see: signet bot dead-letters "
               << call.bot << "\n";
   return call.text && !call.failure ? exit_good : exit_refused;
 }

@@ -280,7 +280,8 @@ int of_bots::deploy(bot_flags flags, const common_flags& common) {
   }
   std::cout << flags.bot << " is deployed as release " << release << "  program " << program.hex().substr(0, 16)
             << "\n  identity " << identity << "\n";
-  print_client_access(flags, *manifest);
+  if (!flags.is_trial)
+    print_client_access(flags, *manifest);
   print_pins_after_deployment(flags);
   if (!flags.is_trial || !is_open_to_clients(*manifest))
     std::cout << "  next:  signet send --as NAME --to " << alias << " \"hello\"   signet bot tail " << flags.bot

@@ -126,6 +126,8 @@ int deploy_trial(const run_flags& run, const fs::path& program, const bots::prog
   if (code == exit_good && is_for_development && of_bots::is_open_to_clients(manifest))
     if (const auto served = http.serve(flags, manifest, run.http); !served)
       report(served.error(), common);
+  if (code == exit_good && !common.json) // only now, because serving binds the names of its clients
+    of_bots::print_client_access(flags, manifest);
   return code;
 }
 
