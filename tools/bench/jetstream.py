@@ -118,9 +118,9 @@ class JetStream:
     `command` starts nats-server.
     """
 
-    def __init__(self, command, directory, synced, servers=3):
+    def __init__(self, command, directory, synced, servers=3, has_mqtt=False):
         self.directory = directory
-        self.ports, cluster_ports, monitor_ports = (free_ports(servers) for _ in range(3))
+        self.ports, cluster_ports, monitor_ports, self.mqtt_ports = (free_ports(servers) for _ in range(4))
         self.servers, self.runs = [], 0
         try:
             for i in range(servers):
@@ -130,6 +130,8 @@ class JetStream:
                                            monitor_port=monitor_ports[i], sync=", sync_interval: always" if synced else "",
                                            directory=os.path.join(self.directory, f"s{i}"),
                                            routes=", ".join(f'"nats-route://127.0.0.1:{p}"' for p in cluster_ports)))
+                    if has_mqtt:
+                        file.write(f'mqtt {{ listen: "127.0.0.1:{self.mqtt_ports[i]}" }}\n')
                 self.servers.append(Server(os.path.join(self.directory, f"{i}.log")))
                 self.servers[-1].spawn([*command, "-c", conf])
             for server, port in zip(self.servers, monitor_ports):
