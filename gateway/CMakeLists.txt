@@ -8,4 +8,4 @@ target_link_libraries(signet_gateway PUBLIC signet_actors signet_client PRIVATE 
 signet_compile_by_room(signet_gateway)
 signet_merge_directories(signet_gateway gateway http service)
 signet_merge_directories(signet_gateway replication link)
-signet_merge_directories(signet_gateway core accounts broker relay runtime store)
+signet_merge_directories(signet_gateway core accounts broker relay runtime store topics)

@@ -79,8 +79,18 @@ private:
     });
   }
 
-  void commit(std::vector<row_change> changes, bool is_awaited) override {
-    commit_rows(*shared_.disk, std::move(changes), is_awaited, [post = post_] { post(input::commit_finished{}); });
+  void show_presence(presence_request request) override { run_job(presence_, request); }
+
+  void commit(std::vector<row_change> changes, bool is_awaited, std::function<void()> then) override {
+    commit_rows(*shared_.disk, std::move(changes), is_awaited, [post = post_, then = std::move(then)] {
+      if (then)
+        then();
+      post(input::commit_finished{});
+    });
+  }
+
+  std::function<void()> make_topic_waker() override {
+    return [post = post_] { post(input::topics_readable{}); };
   }
 
   void wake_at(deadline time) override {
@@ -111,6 +121,7 @@ private:
   const input_sender post_;
   const std::shared_ptr<void> lifetime_;
   const std::shared_ptr<message_sender> sender_ = std::make_shared<message_sender>(shared_.access, *shared_.disk);
+  const std::shared_ptr<presence_session> presence_ = std::make_shared<presence_session>(shared_.access);
   std::shared_ptr<message_receiver> receiver_;
   int watched_socket_ = -1;
   std::optional<account> account_;

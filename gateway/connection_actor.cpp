@@ -82,7 +82,8 @@ private:
           hello.version, mqtt::reason_code::bad_authentication_method,
           "this is a gateway, which takes a user name and a password; Signet's clients connect to a node");
     const auto password = std::exchange(hello.password, std::nullopt).value_or(bytes{});
-    const auto user = logins_->check(hello.user_name.value_or(""), as_text(password), peer_->link->source());
+    const auto user = logins_->check(hello.user_name.value_or(""), as_text(password), peer_->link->certificate(),
+                                     peer_->link->source());
     if (!user) {
       const bool is_limited = user.error().code == ec::rate_limited;
       return peer_->refuse(hello.version,
@@ -93,8 +94,9 @@ private:
     account_ = user->handle;
     peer_->subject = log_field("account", user->config->name);
     peer_->client_id = hello.client_id;
+    peer_->proof = user->proof;
     silence_max_ = std::chrono::milliseconds{hello.keep_alive_s * 1'500};
-    account_->post(input::client_connected{peer_, std::move(hello), user->config->password_hash});
+    account_->post(input::client_connected{peer_, std::move(hello)});
     if (silence_max_.count() > 0)
       check_keep_alive();
   }

@@ -27,7 +27,8 @@ std::string url_of(std::string_view scheme, const std::string& host, std::uint16
 void log_refused_connection(const char* why, const std::string& source) {
   static const std::map<std::string_view, std::string_view> advice{
       {"origin", "allow the page's origin with --origin"},
-      {"tls", "connect with TLS 1.2 or newer, and trust the authority of the gateway's certificate"},
+      {"tls", "connect with TLS 1.2 or newer, trust the authority of the gateway's certificate, and show no client "
+              "certificate or a valid one"},
       {"websocket", "open a WebSocket at /mqtt with the subprotocol mqtt"},
       {"not_mqtt", "connect with MQTT 3.1.1 or 5, and check that the client uses the right port"}};
   const auto found = advice.find(why);
@@ -64,8 +65,8 @@ result<bridge_settings> bridge_settings_for(const gateway_settings& from) {
     const auto at = find_listener(scheme_of(kind), address);
     if (!at)
       return std::unexpected(at.error());
-    out.listeners.push_back(
-        {kind, at->host, at->port, from.certificate, from.key, origins, "--" + std::string{scheme_of(kind)}});
+    out.listeners.push_back({kind, at->host, at->port, from.certificate, from.key, origins,
+                             "--" + std::string{scheme_of(kind)}, from.client_authority});
   }
   out.on_refusal = log_refused_connection;
   out.on_early_end = [](const std::string& why, const std::string& source) {
@@ -120,6 +121,7 @@ struct running_gateway::state {
   std::atomic<std::shared_ptr<const tls_context>> certificate;
   bridge_settings for_mqtt;
   std::optional<bridge> mqtt, forwarded;
+  const digest proxy_secret = random_id<digest>(system_random());
   std::optional<http_server> http;
   std::vector<std::string> urls;
 };
@@ -133,6 +135,7 @@ void running_gateway::state::start_actors() {
   const auto upkeep = supervision::periodic("upkeep", 1s, [this] {
     shared.names.refresh();
     accounts.scan();
+    shared.topics.erase_unused();
     shared.disk->measure_space();
     shared.node_jobs.run([this] { shared.lookups.close_idle(); });
     erase_expired_keys(*shared.disk, system_clock().wall());
@@ -159,7 +162,7 @@ status running_gateway::state::load_certificate() {
     return {};
   if (settings.certificate.empty() || settings.key.empty())
     return fail(ec::configuration, "a listener with TLS needs --certificate FILE and --key FILE");
-  return tls_context::load(settings.certificate, settings.key)
+  return tls_context::load(settings.certificate, settings.key, settings.client_authority)
       .transform([&](std::shared_ptr<const tls_context> loaded) {
         certificate = loaded;
         if (http)
@@ -186,6 +189,7 @@ status running_gateway::state::listen_for_forwarded() {
   inner.listeners = {{channel_kind::tcp, "127.0.0.1", 0, {}, {}, {}},
                      {channel_kind::ws, "127.0.0.1", 0, {}, {}, allowed_origins(settings)}};
   inner.proxies = {parse_address_range("127.0.0.1").value()};
+  inner.read_proxied_certificate = std::bind_front(read_proxied_certificate, proxy_secret);
   return forwarded.emplace(inner).start(
       [this](client_link_ptr link) { return spawn_connection(system, logins, *shared.disk, std::move(link)); });
 }
@@ -271,10 +275,11 @@ result<std::unique_ptr<running_gateway>> running_gateway::start(gateway_settings
 
 std::vector<std::string> running_gateway::listening() const { return state_->urls; }
 
-result<descriptor> running_gateway::accept_forwarded(client_protocol protocol, const std::string& address) {
+result<descriptor> running_gateway::accept_forwarded(client_protocol protocol, const forwarded_client& client) {
   if (protocol == client_protocol::http)
-    return state_->http->adopt(address);
-  return connect_as_proxy(state_->forwarded->listening().at(protocol == client_protocol::mqtt ? 0 : 1).port, address);
+    return state_->http->adopt(client.address, client.certificate);
+  return connect_as_proxy(state_->forwarded->listening().at(protocol == client_protocol::mqtt ? 0 : 1).port, client,
+                          state_->proxy_secret);
 }
 
 void running_gateway::reload() {

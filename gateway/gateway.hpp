@@ -14,6 +14,7 @@ struct gateway_settings {
   /// Each is ADDRESS:PORT, or empty. Port 0 selects a free one.
   std::string mqtt{}, mqtts{}, ws{}, wss{}, http{}, https{};
   std::string certificate{}, key{};
+  std::string client_authority{};     ///< empty: clients have only passwords
   std::vector<std::string> origins{}; ///< of pages that may open a WebSocket
   backup_plan backup{};
 };
@@ -36,7 +37,7 @@ public:
   /// Reads the certificate and its key again. After an error, which is logged, the earlier ones stay in use.
   void reload();
   /// Only if it is replicated. Returns a socket that continues a client's connection to a standby. Any thread.
-  result<descriptor> accept_forwarded(client_protocol protocol, const std::string& address);
+  result<descriptor> accept_forwarded(client_protocol protocol, const forwarded_client& client);
 
 private:
   struct state;

@@ -46,6 +46,9 @@ std::string metrics_text(const services& shared, const listener_figures& listene
       counts.readers_expired);
   add("messages_unwanted_total", "Received messages that were discarded because no reader wanted them",
       counts.messages_unwanted);
+  add("messages_shared_total", "Publishes on topics that their account shares", counts.messages_shared);
+  add("topic_bytes", "Size of the shared publishes that are retained or queued", counts.topic_bytes);
+  add("accounts_connected", "Accounts that have an MQTT connection", counts.accounts_connected);
   add("nodes_known", "Nodes that the gateway was given or has learned of", counts.nodes_known);
   add("nodes_usable", "Those of them that have proved a trusted key at the last check", counts.nodes_usable);
   add("accounts", "Accounts", counts.accounts);

@@ -78,7 +78,7 @@ struct replicated_gateway::state {
 status replicated_gateway::state::load_certificate() {
   if (settings.certificate.empty())
     return {};
-  return tls_context::load(settings.certificate, settings.key).transform([&](auto loaded) {
+  return tls_context::load(settings.certificate, settings.key, settings.client_authority).transform([&](auto loaded) {
     relay.set_certificate(std::move(loaded));
   });
 }

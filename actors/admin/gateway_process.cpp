@@ -79,6 +79,8 @@ std::vector<std::string> gateway_words(const node_settings& settings, const std:
     out.push_back("--origin=" + each);
   if (!(own.mqtts + own.wss + own.https).empty())
     out.insert(out.end(), {"--certificate=" + settings.listen.certificate, "--key=" + settings.listen.key});
+  if (!own.client_ca.empty())
+    out.push_back("--client-ca=" + own.client_ca);
   if (const auto listener = settings.gateway_link(settings.link_listener()); !listener.empty())
     out.insert(out.end(), {"--link=" + settings.gateway_link(settings.own()->link), "--link-listen=" + listener});
   return out;

@@ -156,7 +156,7 @@ status bridge::inside::open(std::size_t number) {
   shared->kind = at.kind;
   shared->origins = at.origins;
   if (at.kind == channel_kind::tls || at.kind == channel_kind::wss) {
-    auto tls = tls_context::load(at.certificate, at.key);
+    auto tls = tls_context::load(at.certificate, at.key, at.client_authority);
     if (!tls)
       return std::unexpected(tls.error());
     shared->tls = *tls;
@@ -338,7 +338,8 @@ status bridge::reload(const bridge_settings& settings) {
   for (std::size_t i = 0; i < in.listeners.size(); ++i) {
     if (!in.listeners[i]->tls.load())
       continue;
-    auto tls = tls_context::load(settings.listeners.at(i).certificate, settings.listeners.at(i).key);
+    const auto& at = settings.listeners.at(i);
+    auto tls = tls_context::load(at.certificate, at.key, at.client_authority);
     if (!tls)
       return std::unexpected(tls.error());
     fresh.emplace_back(in.listeners[i].get(), std::move(*tls));

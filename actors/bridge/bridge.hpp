@@ -39,6 +39,7 @@ struct listen_at {
   std::string certificate, key;       ///< PEM files; tls and wss
   std::vector<std::string> origins;   ///< ws and wss; see websocket.hpp
   std::string setting{};              ///< its name in errors; empty: the key of cluster.conf
+  std::string client_authority{};     ///< see tls_context::load
 };
 
 struct bridge_settings {
@@ -50,6 +51,8 @@ struct bridge_settings {
   std::function<void(const char* why, const std::string& source)> on_refusal;
   /// Told why a connection has ended before its first packet. It may be null.
   std::function<void(const std::string& why, const std::string& source)> on_early_end;
+  /// Given the whole header of a proxy, returns the certificate that it has verified. It may be null.
+  std::function<client_certificate(bytes_view header)> read_proxied_certificate;
   bool offers_qos_2 = false;
   /// The properties have room for an AUTH with a proof (64 bytes) and an identity version of 8192.
   mqtt::limits packet_limits{.property_bytes_max = 9216};

@@ -115,6 +115,8 @@ void connection::hear_proxy() {
       return gone("closed by the proxy");
     append(proxy_header_, buffer.first(static_cast<std::size_t>(count)));
   }
+  if (header && all_->settings.read_proxied_certificate)
+    keep_certificate(all_->settings.read_proxied_certificate(proxy_header_));
   bytes{}.swap(proxy_header_);
   if (pass_on(header ? std::optional{header->client.value_or(from_)} : std::nullopt))
     begin_stream();
@@ -197,11 +199,17 @@ void connection::writable() {
     read_turn();
 }
 
+void connection::keep_certificate(client_certificate shown) {
+  if (!shown.serial.empty())
+    certificate_ = std::make_unique<const client_certificate>(std::move(shown));
+}
+
 void connection::handshake() {
   const auto step = stream_->handshake();
   switch (step.what) {
     case stream::event::done:
       exporter_ = stream_->exporter(login_exporter_label);
+      keep_certificate(stream_->certificate());
       return opened();
     case stream::event::want_read:
       return wait_readable();

@@ -81,6 +81,7 @@ public:
   void close() override;
   channel_kind channel() const override { return at_->kind; }
   bytes exporter() const override { return exporter_; }
+  client_certificate certificate() const override { return certificate_ ? *certificate_ : client_certificate{}; }
   std::string source() const override { return from_.to_string(); }
   bool loopback() const override { return near_ && from_.is_loopback(); }
   bool ends_here() const override { return near_; }
@@ -104,6 +105,7 @@ private:
   bool pass_on(const std::optional<boost::asio::ip::address>& client);
   void begin_stream();
   void handshake();
+  void keep_certificate(client_certificate shown);
   void opened();
   void read_turn();
   stream::event fill(std::span<std::uint8_t> buffer, std::size_t& count);
@@ -168,6 +170,7 @@ private:
   caf::actor session_;
   bytes proxy_header_;              // as far as it has come
   bytes exporter_;                  // set before the session exists, then constant
+  std::unique_ptr<const client_certificate> certificate_;  // the same; null: there is none
   steady_point deadline_{};         // of the phase
   steady_point started_at_{};       // of the packet under way, as far as the tick has seen it
   std::uint64_t started_from_ = 0;  // its place in the stream; all ones: none

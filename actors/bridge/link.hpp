@@ -2,6 +2,7 @@
 // A client's connection as actors see it: the network seam. The bridge implements it over TCP, TLS and WebSocket;
 // tests implement it in memory.
 
+#include "actors/bridge/client_certificate.hpp"
 #include "messages/ids.hpp"
 #include "messages/mqtt/packets.hpp"
 
@@ -53,6 +54,7 @@ public:
   virtual channel_kind channel() const = 0;
   /// Exporter value of the TLS connection; 32 bytes, or empty.
   virtual bytes exporter() const = 0;
+  virtual client_certificate certificate() const { return {}; }
   /// Address without port, as text.
   virtual std::string source() const = 0;
   /// Whether the peer is on this machine.

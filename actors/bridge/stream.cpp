@@ -106,6 +106,24 @@ std::string openssl_reason() {
   return text ? text : "unknown TLS error";
 }
 
+/// It has no name unless it has exactly one common name that fits.
+client_certificate describe_client(const X509& shown) {
+  const auto view = [](const ASN1_STRING* text) {
+    return bytes_view{ASN1_STRING_get0_data(text), static_cast<std::size_t>(ASN1_STRING_length(text))};
+  };
+  client_certificate out{{}, to_hex(view(X509_get0_serialNumber(&shown)))};
+  if (out.serial.size() > client_certificate::field_bytes_max)
+    return {};
+  const auto* const subject = X509_get_subject_name(&shown);
+  const auto at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
+    return out;
+  const auto name = as_text(view(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at))));
+  if (name.size() <= client_certificate::field_bytes_max && !name.contains('\0'))
+    out.name = name;
+  return out;
+}
+
 class tls_stream final : public stream {
 public:
   explicit tls_stream(SSL* ssl) : ssl_{ssl} {}
@@ -148,6 +166,10 @@ public:
       return {};
     return out;
   }
+  client_certificate certificate() const override {
+    const auto* const shown = SSL_get0_peer_certificate(ssl_);
+    return shown != nullptr && SSL_get_verify_result(ssl_) == X509_V_OK ? describe_client(*shown) : client_certificate{};
+  }
   std::string problem() const override { return problem_; }
   unsigned long tls_error() const override { return tls_error_; }
 
@@ -188,7 +210,8 @@ std::unexpected<error> unusable(const std::string& what, const std::string& file
 
 void tls_context::freed::operator()(ssl_ctx_st* gone) const { SSL_CTX_free(gone); }
 
-result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& certificate, const std::string& key) {
+result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& certificate, const std::string& key,
+                                                             const std::string& client_authority) {
   if (certificate.empty() || key.empty())
     return fail(ec::configuration, "a TLS listener needs listen.certificate and listen.key (PEM files)");
   if (auto checked = check_pem_file_size(certificate).and_then([&] { return check_pem_file_size(key); }); !checked)
@@ -223,6 +246,17 @@ result<std::shared_ptr<const tls_context>> tls_context::load(const std::string& 
   if (SSL_CTX_check_private_key(context) != 1)
     return unusable("the key does not belong to the certificate", certificate, "set listen.key to the certificate's private key, not "
                     + key);
+  if (client_authority.empty())
+    return out;
+  if (auto checked = check_pem_file_size(client_authority); !checked)
+    return std::unexpected(checked.error());
+  if (SSL_CTX_load_verify_file(context, client_authority.c_str()) != 1)
+    return unusable("cannot use the authority of the clients", client_authority,
+                    "it must be a readable PEM file with the certificate that has signed theirs");
+  SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(client_authority.c_str()));
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+  SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
   return out;
 }
 

@@ -5,6 +5,7 @@
 //
 // One thread at a time.
 
+#include "actors/bridge/client_certificate.hpp"
 #include "messages/bytes.hpp"
 #include "messages/errors.hpp"
 
@@ -20,7 +21,9 @@ class tls_context {
 public:
   /// PEM files: the certificate with its chain, and its key without passphrase. TLS 1.2 and newer, forward-secret
   /// AEAD suites, no renegotiation, no compression, no session tickets. Errors: configuration, with what to do.
-  static result<std::shared_ptr<const tls_context>> load(const std::string& certificate, const std::string& key);
+  /// With `client_authority`, a client may show a certificate, which one of those in that file must have signed.
+  static result<std::shared_ptr<const tls_context>> load(const std::string& certificate, const std::string& key,
+                                                         const std::string& client_authority = {});
   /// Until the certificate ends; below 0: it has.
   std::int64_t left_s() const;
   ssl_ctx_st* native() const { return native_.get(); }
@@ -56,6 +59,8 @@ public:
   /// 32 bytes under this label, equal on both sides of this very TLS connection; empty: plain, before the handshake, or
   /// TLS 1.2 without extended master secret (where the value could be forced by a man in the middle).
   virtual bytes exporter(std::string_view) const { return {}; }
+  /// After the handshake of a server.
+  virtual client_certificate certificate() const { return {}; }
   /// What went wrong, for the operator. Holds no content.
   virtual std::string problem() const = 0;
   /// OpenSSL's number for that problem; 0: it is not one of TLS.

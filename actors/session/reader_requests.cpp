@@ -71,6 +71,9 @@ client_request::json show_readers(const storage::read_txn& txn, const client_req
   if (const auto bot =
           request.has("bot") ? storage::find_bot_named(txn, json_fields::text(request.fields, "bot")) : std::nullopt)
     out["bot"] = bot->hex();
+  for (const auto& bot : request.people("watchers"))
+    if (storage::get<storage::table::presence_watches>(txn, {bot}))
+      out["is_watched"] = true;
   for (const auto& to : request.people("lanes")) {
     const auto lane = storage::read_lane(txn, {request.device, to});
     out["lanes"].push_back({{"n", value(lane.n)}, {"link", lane.link.hex()}});

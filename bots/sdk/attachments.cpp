@@ -4,6 +4,7 @@
 #include "signet/witness.hpp"
 
 #include <filesystem>
+#include <fstream>
 
 namespace signet::bots {
 namespace {
@@ -42,7 +43,29 @@ const std::string* answer_of(context::parts& parts, const std::string& name) {
   return found == parts.result.outside.end() ? nullptr : &found->answer;
 }
 
+std::filesystem::path borrow_file(context::parts& parts, const std::string& file) {
+  auto path = lent_path(parts, file);
+  if (!size_at(path))
+    ask_node(parts, {}, {std::string{file_url} + file});
+  return path;
+}
+
 } // namespace
+
+bytes_view context::parts::body_of(const actor_mail& mail) {
+  const auto file = mail.headers.find("signet-body-file");
+  if (file == mail.headers.end())
+    return mail.body;
+  if (!body_in_file) {
+    const auto path = borrow_file(*this, file->second);
+    const unwitnessed allowed;
+    std::ifstream in{path, std::ios::binary};
+    if (!in)
+      throw error{"the file with the body of the request cannot be read"};
+    body_in_file.emplace(std::istreambuf_iterator<char>{in}, std::istreambuf_iterator<char>{});
+  }
+  return *body_in_file;
+}
 
 std::string context::file_name() {
   const auto card = json::parse(
@@ -54,10 +77,7 @@ std::string context::file_name() {
 
 std::string context::file() {
   file_name();
-  const auto path = lent_path(parts_, message().file.hex());
-  if (!size_at(path))
-    ask_node(parts_, {}, {std::string{file_url} + message().file.hex()});
-  return path;
+  return borrow_file(parts_, message().file.hex());
 }
 
 void context::reply_file(std::string_view name, std::string_view content, std::string_view media_type) {

@@ -1,9 +1,12 @@
-// What a handler exchanges with HTTP clients: headers and callbacks.
+// What a handler exchanges with the clients of a gateway: headers, parameters, publishes and callbacks.
 #include "context_parts.hpp"
 #include "invocation_rules.hpp"
 #include "turn_limits.hpp"
 
 #include <algorithm>
+#include <kj/encoding.h>
+#include <nlohmann/json.hpp>
+#include <ranges>
 
 namespace signet::bots {
 
@@ -12,6 +15,28 @@ std::string context::header(std::string_view name) const {
   std::ranges::transform(wanted, wanted.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   const auto* mail = std::get_if<actor_mail>(&parts_.cause());
   return mail != nullptr && mail->headers.contains(wanted) ? mail->headers.at(wanted) : "";
+}
+
+std::string context::parameter(std::string_view name) const {
+  const auto decoded = [](std::string_view text) { return kj::decodeWwwForm(kj::arrayPtr(text.data(), text.size())); };
+  for (const auto query = header("signet-query"); const auto part : std::views::split(query, '&')) {
+    const std::string_view field{part};
+    const auto equals = std::min(field.find('='), field.size());
+    if (decoded(field.substr(0, equals)).cStr() == name)
+      return decoded(field.substr(std::min(equals + 1, field.size()))).cStr();
+  }
+  return {};
+}
+
+void context::publish(std::string_view topic, std::string_view body, bool retain) {
+  const auto is_forbidden = [](unsigned char c) { return c == '+' || c == '#' || c < ' '; };
+  if (topic.empty() || topic.starts_with('$') || std::ranges::any_of(topic, is_forbidden))
+    throw error{"c.publish needs a topic without +, # and control characters that does not begin with $"};
+  const auto account = permalink::parse(config("topics"));
+  if (!account)
+    throw error{"the setting topics must be the permalink of a gateway account"};
+  const auto head = nlohmann::json{{"topic", topic}, {"retain", retain}}.dump() + "\n";
+  send({*account, "signet.publish", {}, to_bytes(as_bytes(head + std::string{body})), {}, {}});
 }
 
 std::string context::callback(std::string_view type, milliseconds expires_in) {

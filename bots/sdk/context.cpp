@@ -75,7 +75,7 @@ std::string_view context::text() const {
   if (const auto* timer = std::get_if<timer_fired>(&parts_.cause()))
     return as_text(timer->payload);
   if (const auto* mail = std::get_if<actor_mail>(&parts_.cause()))
-    return as_text(mail->body);
+    return as_text(parts_.body_of(*mail));
   return as_text(message().body);
 }
 

@@ -71,6 +71,10 @@ struct context::parts {
   std::vector<std::string> outside_asked;
   std::string requests_asked;           ///< method, URL and body of each c.http
   std::size_t queries_asked = 0;
+  std::optional<bytes> body_in_file;    ///< of the mail, once it is read
+
+  /// A large body of a hook's request comes as a file.
+  bytes_view body_of(const actor_mail& mail);
 
   std::vector<std::pair<object_type, any_object>> received;  ///< the message as an object, by type
   std::optional<any_object> state;          ///< as the handler sees it; nothing: not looked at

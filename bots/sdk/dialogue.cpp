@@ -48,7 +48,7 @@ any_object& context::received(const object_type& type) {
   const auto* mail = std::get_if<actor_mail>(&parts_.cause());
   if ((mail ? mail->type : message().type) != name_of(type))
     throw error{"the message that came is no " + name_of(type)};
-  auto value = mail ? read_object(mail->body, type, content_type_json) : read_object(message().body, type, message().content_type);
+  auto value = mail ? read_object(parts_.body_of(*mail), type, content_type_json) : read_object(message().body, type, message().content_type);
   if (!value)
     refuse("What you have sent as " + name_of(type) + " cannot be read.");
   return parts_.received.emplace_back(type, *std::move(value)).second;

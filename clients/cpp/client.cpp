@@ -211,6 +211,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
     .add(mqtt::property_id::maximum_packet_size, options.packet_bytes_max)
     .add(mqtt::property_id::authentication_method, std::string(login_method))
     .add(mqtt::property_id::authentication_data, encode(transcript.hello));
+  if (options.session_expiry_s > 0)
+    hello.props.add(mqtt::property_id::session_expiry_interval, options.session_expiry_s);
   const auto known = where.find_pin(options.url);
   const auto trusted = known ? known_nodes(where, *known) : std::vector<pinned_node>{};
   std::string trusted_keys;
@@ -491,7 +493,10 @@ status client::ack(const mqtt::publish& what) {
 }
 
 void client::leave() {
-  (void)send(mqtt::disconnect{});
+  mqtt::disconnect bye;
+  if (options_.session_expiry_s > 0)
+    bye.props.add(mqtt::property_id::session_expiry_interval, std::uint32_t{0});
+  (void)send(bye);
   transport_->close();
 }
 

@@ -34,6 +34,7 @@ struct client_options {
   std::function<status(const own_identity&)> secure_keys{};
   /// Null: client_transport::connect.
   std::function<result<std::unique_ptr<client_transport>>(const node_url&)> open_transport{};
+  std::uint32_t session_expiry_s = 0;          ///< above 0, its session outlives a connection that ends without leave()
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.

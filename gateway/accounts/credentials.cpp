@@ -36,8 +36,38 @@ std::string set_new_password(account_settings& of) {
   return out;
 }
 
-bool is_password_of(const account_config& account, std::string_view password) {
-  return are_equal_secrets(keyed_hash(account, "password", {password}), account.password_hash);
+credential password_credential(const account_config& account, std::string_view password) {
+  return {keyed_hash(account, "password", {password})};
+}
+
+bool accepts(const account_config& account, const credential& given) {
+  if (!given.certificate.empty())
+    return !std::ranges::contains(account.settings.revoked, parse_serial_number(given.certificate));
+  return are_equal_secrets(given.password_hash, account.password_hash) ||
+         (account.old_password_hash && are_equal_secrets(given.password_hash, *account.old_password_hash));
+}
+
+std::string password_mark(const account_config& account, const digest& password_hash) {
+  return "password " + keyed_hash(account, "password mark", {as_text(password_hash.view())}).hex().substr(0, 8);
+}
+
+std::string reason_for_ending(const credential& given) {
+  return given.certificate.empty() ? "the password of the account has changed" : "the certificate is revoked";
+}
+
+std::optional<std::string> parse_serial_number(std::string_view text) {
+  for (const std::string_view prefix : {"serial=", "0x"})
+    text.remove_prefix(text.starts_with(prefix) ? prefix.size() : 0);
+  std::string out;
+  for (const unsigned char each : text) {
+    if (std::isxdigit(each) != 0)
+      out += static_cast<char>(std::toupper(each));
+    else if (each != ':' && each != ' ')
+      return std::nullopt;
+  }
+  if (out.empty())
+    return std::nullopt;
+  return out.substr(std::min(out.find_first_not_of('0'), out.size() - 1));
 }
 
 std::string set_new_hook_secret(const account_config& account, hook_settings& of) {

@@ -13,7 +13,21 @@ namespace signet::gateway {
 account_settings make_account_settings();
 /// Stores the hash of a new password, and returns the password.
 std::string set_new_password(account_settings& of);
-bool is_password_of(const account_config& account, std::string_view password);
+
+/// What a client has logged in with.
+struct credential {
+  digest password_hash{};
+  std::string certificate{}; ///< the serial number of a verified one; empty: it has given a password
+};
+credential password_credential(const account_config& account, std::string_view password);
+/// Whether the account takes it now.
+bool accepts(const account_config& account, const credential& given);
+/// Tells which of its passwords a client has used, and reveals nothing about it.
+std::string password_mark(const account_config& account, const digest& password_hash);
+/// What a client is told whose credential is no longer accepted.
+std::string reason_for_ending(const credential& given);
+/// In upper case, without separators and leading zeros. Nothing: it is not hexadecimal.
+std::optional<std::string> parse_serial_number(std::string_view text);
 
 /// Stores the hash of a new secret, and returns the secret.
 std::string set_new_hook_secret(const account_config& account, hook_settings& of);

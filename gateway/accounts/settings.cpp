@@ -1,6 +1,7 @@
 #include "gateway/accounts/settings.hpp"
 
 #include "gateway/accounts/credentials.hpp"
+#include "gateway/accounts/topic_rules.hpp"
 #include "gateway/accounts/webhook_target.hpp"
 #include "messages/mqtt/topics.hpp"
 #include "messages/util/json_input.hpp"
@@ -37,6 +38,61 @@ status add_routes(const account_config& of, const std::vector<topic_mapping>& ma
   return {};
 }
 
+std::string with_account_name(std::string text, const std::string& name) {
+  constexpr std::string_view placeholder = "{name}";
+  for (auto at = text.find(placeholder); at != std::string::npos; at = text.find(placeholder, at))
+    text.replace(at, placeholder.size(), name);
+  return text;
+}
+
+result<std::string> read_topic_rule(const account_config& of, const std::string& rule) {
+  auto filter = with_account_name(rule, of.name);
+  if (filter.contains('{') || filter.contains("%u") || filter.contains("%c"))
+    return fail(ec::configuration, "\"" + rule + "\" has an unknown placeholder; use {name} for the account's name");
+  if (is_private_topic(filter))
+    return fail(ec::configuration, "\"" + rule + "\" cannot be used; the topics under to/, from/, signet/gateway/ " +
+                                       "and $ belong to each account alone");
+  return check_filter(filter).transform([&] { return std::move(filter); });
+}
+
+status add_topic_rules(const account_config& of, const std::vector<std::string>& rules,
+                       std::vector<std::string>& into) {
+  for (const auto& each : rules) {
+    auto filter = read_topic_rule(of, each);
+    if (!filter)
+      return std::unexpected(filter.error());
+    into.push_back(std::move(*filter));
+  }
+  return {};
+}
+
+status check_allowed(const account_config& of, const std::string& peer) {
+  return find_peer(of, peer).and_then([&](const permalink& who) -> status {
+    if (of.allows_anybody || std::ranges::contains(of.allowed, who))
+      return {};
+    return fail(ec::configuration,
+                "a topic is mapped to " + peer + ", who is not in the allow list; add --allow " + peer);
+  });
+}
+
+status add_bots(account_config& to) {
+  for (const auto& each : to.settings.routes) {
+    const auto added = read_topic_rule(to, each.filter).and_then([&](std::string filter) {
+      to.routes.push_back({std::move(filter), each.peer, with_account_name(each.actor, to.name), each.type});
+      return check_actor_route(to.routes.back()).and_then([&] { return check_allowed(to, each.peer); });
+    });
+    if (!added)
+      return added;
+  }
+  for (const auto& each : to.settings.publishers) {
+    const auto bot = find_peer(to, each);
+    if (!bot)
+      return std::unexpected(bot.error());
+    to.publishers.push_back(*bot);
+  }
+  return {};
+}
+
 status add_peers(account_config& to) {
   for (const auto& [name, hex] : to.settings.names) {
     const auto who = permalink::parse(hex);
@@ -58,10 +114,9 @@ status add_peers(account_config& to) {
 
 status check_options(const account_config& of) {
   const auto& settings = of.settings;
-  for (std::size_t i = 0; i < of.send.size(); ++i)
-    if (!of.allows_anybody && std::ranges::count(of.allowed, of.send[i].peer) == 0)
-      return fail(ec::configuration, "a topic is mapped to " + settings.send[i].peer +
-                                         ", who is not in the allow list; add --allow " + settings.send[i].peer);
+  for (const auto& each : settings.send)
+    if (auto checked = check_allowed(of, each.peer); !checked)
+      return checked;
   for (const auto& each : settings.ignore)
     if (auto checked = check_filter(each); !checked)
       return checked;
@@ -93,7 +148,11 @@ result<account_config_ptr> check_account(const std::string& name, account_settin
   out->id = *own_id;
   out->secret = *secret;
   out->password_hash = *password_hash;
+  out->old_password_hash = out->settings.old_password_hash.and_then([](const auto& hex) { return digest::parse(hex); });
   return add_peers(*out)
+      .and_then([&] { return add_topic_rules(*out, out->settings.publish, out->publish); })
+      .and_then([&] { return add_topic_rules(*out, out->settings.subscribe, out->subscribe); })
+      .and_then([&] { return add_bots(*out); })
       .and_then([&] { return add_routes(*out, out->settings.send, out->send); })
       .and_then([&] { return add_routes(*out, out->settings.receive, out->receive); })
       .and_then([&] { return check_options(*out); })
@@ -105,7 +164,15 @@ result<account_config_ptr> parse_account(const std::string& name, std::string_vi
   if (!parsed.is_object())
     return fail(ec::configuration, "the file is not a valid JSON object; look for a missing or extra comma or quote");
   nlohmann::json known;
-  write_json(known, account_settings{.hooks = {{hook_settings{}}}, .callbacks = false});
+  const omitted_if_empty<std::string> present{{std::string{}}};
+  write_json(known, account_settings{.hooks = {{hook_settings{}}},
+                                     .callbacks = false,
+                                     .publish = present,
+                                     .subscribe = present,
+                                     .routes = {{actor_route{}}},
+                                     .publishers = present,
+                                     .old_password_hash = "",
+                                     .revoked = present});
   if (parsed.value("format", known["format"]) != known["format"])
     return fail(ec::wrong_format, "the account " + name + " was written by a newer release; use that release");
   for (const auto& [key, setting] : parsed.items())

@@ -23,7 +23,15 @@ struct topic_mapping {
 struct hook_settings {
   std::string name{}, secret_hash{}, bot{}, actor{}, type{};
   std::vector<std::string> headers{}; ///< in lower case
-  SIGNET_JSON_FIELDS(name, secret_hash, bot, actor, type, headers)
+  std::optional<bool> get{};          ///< whether it also takes GET
+  SIGNET_JSON_FIELDS(name, secret_hash, bot, actor, type, headers, get)
+};
+
+/// Sends publishes to actors. `actor` is KIND/KEY as people type it, with {N} for a level of the topic.
+struct actor_route {
+  std::string filter{}, peer{}, actor{}, type{};
+  bool operator==(const actor_route&) const = default;
+  SIGNET_JSON_FIELDS(filter, peer, actor, type)
 };
 
 /// A peer is a permalink, or a key of `names`.
@@ -43,8 +51,15 @@ struct account_settings {
   std::vector<std::string> webhook_addresses{};
   omitted_if_empty<hook_settings> hooks{};
   std::optional<bool> callbacks{};
+  /// In these three, {name} stands for the name of the account.
+  omitted_if_empty<std::string> publish{}, subscribe{};
+  omitted_if_empty<actor_route> routes{};
+  omitted_if_empty<std::string> publishers{}; ///< the bots that publish through this account
+  std::optional<std::string> old_password_hash{};
+  omitted_if_empty<std::string> revoked{}; ///< serial numbers of certificates
   SIGNET_JSON_FIELDS(format, id, permalink, secret, password_hash, names, allow, send, receive, ignore, privacy,
-                     at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses, hooks, callbacks)
+                     at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses, hooks, callbacks,
+                     publish, subscribe, routes, publishers, old_password_hash, revoked)
 };
 
 struct account_config {
@@ -61,6 +76,10 @@ struct account_config {
   std::vector<permalink> allowed;
   bool allows_anybody = false;
   std::vector<route> send, receive;
+  std::vector<std::string> publish, subscribe; ///< these three have the account's name in place of {name}
+  std::vector<actor_route> routes;
+  std::vector<permalink> publishers;
+  std::optional<digest> old_password_hash;
 };
 using account_config_ptr = std::shared_ptr<const account_config>;
 

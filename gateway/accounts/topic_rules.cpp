@@ -1,7 +1,11 @@
 #include "gateway/accounts/topic_rules.hpp"
 
 #include "gateway/accounts/presets.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "messages/mqtt/topics.hpp"
+#include "messages/util/actor_keys.hpp"
+
+#include <charconv>
 
 namespace signet::gateway {
 namespace {
@@ -38,7 +42,67 @@ std::string escape_type(std::string_view type) {
   return out;
 }
 
+bool is_granted_topic(const std::vector<std::string>& rules, std::string_view topic) {
+  return std::ranges::any_of(rules, [&](const std::string& each) { return mqtt::matches(each, topic); }) &&
+         !is_private_topic(topic);
+}
+
+/// Replaces each {N} with that level, as a text. Nothing: a placeholder is malformed, or there is no such level.
+std::optional<std::string> fill_in_levels(std::string_view actor, std::span<const std::string_view> levels) {
+  std::string out;
+  for (auto at = actor.find('{'); at != std::string_view::npos; at = actor.find('{')) {
+    std::size_t number = 0;
+    const std::string_view rest{std::from_chars(actor.begin() + at + 1, actor.end(), number).ptr, actor.end()};
+    if (!rest.starts_with('}') || number == 0 || number > levels.size())
+      return std::nullopt;
+    out.append(encoded_key(actor.substr(0, at))).append(levels[number - 1]);
+    actor = rest.substr(1);
+  }
+  return out + encoded_key(actor);
+}
+
 } // namespace
+
+status check_actor_route(const actor_route& route) {
+  auto levels = split_levels(route.filter);
+  std::erase(levels, "#");
+  const auto slash = route.actor.find('/');
+  const auto actor = fill_in_levels(route.actor, levels);
+  if (actor && slash != std::string::npos && route.actor.find('{') > slash)
+    return check_actor_request({{*actor, route.type}});
+  return fail(ec::configuration, "\"" + route.actor + "\" must be KIND/KEY, and its key can hold {name} and {1} to {" +
+                                     std::to_string(levels.size()) + "} for the levels of " + route.filter);
+}
+
+bool is_private_topic(std::string_view topic) {
+  return topic.starts_with('$') || topic.starts_with(outgoing_prefix) || topic.starts_with(incoming_prefix) ||
+         topic.starts_with("signet/gateway/");
+}
+
+bool shares_topic(const account_config& account, std::string_view topic) {
+  return is_granted_topic(account.publish, topic);
+}
+
+bool may_read_topic(const account_config& account, std::string_view topic) {
+  return is_granted_topic(account.subscribe, topic);
+}
+
+bool may_match_shared(const account_config& account, std::string_view filter) {
+  return std::ranges::any_of(account.subscribe, [&](const std::string& each) { return mqtt::overlap(filter, each); }) &&
+         !is_private_topic(filter);
+}
+
+std::vector<std::string_view> split_levels(std::string_view topic) {
+  std::vector<std::string_view> out;
+  for (const auto level : std::views::split(topic, '/'))
+    out.emplace_back(level);
+  return out;
+}
+
+std::string_view unshared(std::string_view filter) {
+  constexpr std::string_view prefix = "$share/";
+  return filter.starts_with(prefix) ? filter.substr(filter.find('/', prefix.size()) + 1) : filter;
+}
 
 result<topic_route> route_publish(const account_config& account, std::string_view topic) {
   if (is_gateway_topic(topic))
@@ -57,6 +121,9 @@ result<topic_route> route_publish(const account_config& account, std::string_vie
     best = rank_of(filter);
     return true;
   };
+  for (const auto& each : account.routes)
+    if (is_better(each.filter))
+      out = {false, each.peer, each.type, fill_in_levels(each.actor, split_levels(topic)).value()};
   for (const auto& each : account.settings.send)
     if (is_better(each.filter))
       out = {false, each.peer, std::string{topic}};
@@ -64,11 +131,11 @@ result<topic_route> route_publish(const account_config& account, std::string_vie
     if (!(out && is_fallback_filter(account.settings, each)) && is_better(each))
       out = {true};
   // A mosquitto bridge reports its state here by default, also in its will.
-  if (!out && mqtt::matches("$SYS/broker/connection/#", topic))
+  if (!out && (mqtt::matches("$SYS/broker/connection/#", topic) || shares_topic(account, topic)))
     out = {true};
   if (!out)
     return fail(ec::malformed, "this topic has no recipient; publish to to/RECIPIENT, or run signet gateway set " +
-                                   account.name + " with --send FILTER=RECIPIENT or --ignore FILTER");
+                                   account.name + " with --publish FILTER, --send FILTER=RECIPIENT or --ignore FILTER");
   return std::move(*out);
 }
 

@@ -1,13 +1,21 @@
 #include "gateway/broker/delivery.hpp"
 
-#include "gateway/store/store.hpp"
+#include "gateway/accounts/topic_rules.hpp"
 
 namespace signet::gateway {
 namespace {
 
-constexpr std::uint8_t retain_flag = 1, released_flag = 2, notice_flag = 4;
+constexpr std::uint8_t retain_flag = 1, released_flag = 2, notice_flag = 4, topic_log_flag = 8;
 
 } // namespace
+
+bool delivery::is_withdrawn(const account_config& account, wall_ms now) const {
+  if (!message || !message->source || message->source->id == account.id)
+    return false;
+  const auto& topic = message->packet.topic;
+  return !may_read_topic(account, topic) || !message->source->shares(topic) ||
+         (!retain && message->position != 0 && is_outdated(message->position, now));
+}
 
 mqtt::publish delivery::to_packet(mqtt::protocol_version version, wall_ms now) const {
   const auto& original = message->packet;
@@ -29,23 +37,27 @@ mqtt::publish delivery::to_packet(mqtt::protocol_version version, wall_ms now) c
 
 bytes encode_delivery(const delivery& what) {
   const auto origin = what.from_inbox.value_or(inbox_origin{});
+  const bool is_in_topic_log = what.message && what.message->source;
   auto out = to_bytes(what.recipient.view());
   append_u16(out, what.id);
   out.push_back(static_cast<std::uint8_t>(what.quality));
   out.push_back(static_cast<std::uint8_t>((what.retain ? retain_flag : 0) | (what.is_released ? released_flag : 0) |
-                                          (origin.is_notice ? notice_flag : 0)));
+                                          (origin.is_notice ? notice_flag : 0) |
+                                          (is_in_topic_log ? topic_log_flag : 0)));
   bytes identifiers;
   for (const auto each : what.identifiers)
     append_u32(identifiers, each);
   append_sized(out, identifiers);
   append_sized(out, as_bytes(what.from_inbox ? id_text(origin.id) : std::string{}));
   append_sized(out, as_bytes(what.from_inbox ? origin.shared_filter : what.local_share));
-  if (what.message && !what.from_inbox)
+  if (is_in_topic_log)
+    append_u64(out, what.message->position);
+  else if (what.message && !what.from_inbox)
     append(out, encode_local_message(*what.message));
   return out;
 }
 
-delivery decode_delivery(std::uint64_t sequence, bytes_view row) {
+delivery decode_delivery(std::uint64_t sequence, bytes_view row, topic_exchange& topics) {
   row_reader fields{row};
   delivery out;
   out.sequence = sequence;
@@ -63,7 +75,9 @@ delivery decode_delivery(std::uint64_t sequence, bytes_view row) {
     out.from_inbox = {*id, shared_filter, (flags & notice_flag) != 0};
   else
     out.local_share = shared_filter;
-  if (!fields.rest().empty())
+  if ((flags & topic_log_flag) != 0)
+    out.message = topics.find(fields.number());
+  else if (!fields.rest().empty())
     out.message = decode_local_message(fields.rest());
   return out;
 }

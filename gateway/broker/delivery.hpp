@@ -1,12 +1,14 @@
 #pragma once
-// A message on its way to one MQTT session. Of a message of the inbox, only the id is stored.
+// A message on its way to one MQTT session. Of a message of the inbox, only the id is stored, and of one
+// of the topic_log, only its position.
 //
 //   deliveries   account ‖ session token u64 → the last packet id u64
 //                account ‖ session token u64 ‖ sequence u64 → recipient ‖ packet id u16 ‖ QoS u8 ‖ flags u8 ‖
-//                  subscription identifiers u32, sized ‖ inbox id as text, sized ‖ shared filter, sized ‖ [the message]
+//                  subscription identifiers u32, sized ‖ inbox id as text, sized ‖ shared filter, sized ‖
+//                  [the message, or its position u64]
 
 #include "gateway/relay/received.hpp"
-#include "gateway/store/local_message.hpp"
+#include "gateway/topics/topic_exchange.hpp"
 
 namespace signet::gateway {
 
@@ -24,17 +26,20 @@ struct delivery {
   std::vector<std::uint32_t> identifiers{};
   std::optional<inbox_origin> from_inbox{};
   permalink recipient{};     ///< of a publish that was also sent to the cluster
-  std::string local_share{}; ///< the shared subscription that has chosen this session for a publish within the account
+  std::string local_share{}; ///< the shared subscription that has chosen this session for a publish
 
   std::uint64_t sequence = 0;
   mqtt::packet_id id = 0;
   bool is_released = false; ///< only PUBREL and PUBCOMP remain
 
+  /// Whether a rule that it needs has ended, or the topic_log has kept it for the longest time.
+  bool is_withdrawn(const account_config& account, wall_ms now) const;
   /// The packet is marked as a duplicate if the delivery has an id already.
   mqtt::publish to_packet(mqtt::protocol_version version, wall_ms now) const;
 };
 
 bytes encode_delivery(const delivery& what);
-delivery decode_delivery(std::uint64_t sequence, bytes_view row);
+/// It has no message if the topic_log has lost that.
+delivery decode_delivery(std::uint64_t sequence, bytes_view row, topic_exchange& topics);
 
 } // namespace signet::gateway

@@ -45,12 +45,13 @@ mqtt::properties server_properties(const mqtt::connect& hello, bool has_assigned
 
 } // namespace
 
-mqtt_broker::mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox)
-    : context_{context}, outbox_{outbox}, inbox_{inbox}, retained_{context}, sessions_{context}, refusals_{context},
-      publisher_{context, outbox, retained_, sessions_}, wills_{context, publisher_, refusals_, sessions_},
-      descriptors_{context.shared.counts.descriptors_reserved} {
+mqtt_broker::mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox, device_state& device)
+    : context_{context}, outbox_{outbox}, inbox_{inbox}, device_{device}, retained_{context}, sessions_{context},
+      refusals_{context}, publisher_{context, outbox, retained_, sessions_, device},
+      wills_{context, publisher_, refusals_, sessions_}, descriptors_{context.shared.counts.descriptors_reserved} {
   for (const auto& each : sessions_.list())
     follow_filters(*each);
+  from_bots_->configure();
 }
 
 mqtt_broker::~mqtt_broker() {
@@ -89,8 +90,11 @@ void mqtt_broker::connect(const peer_ptr& peer, mqtt::connect hello) {
                 log_field("topic", will->packet.topic) + log_field("reason", reason_of(will_checked.error())));
   bool is_present = false;
   const auto session = will_checked.and_then([&] { return open_session(hello, is_present); });
-  if (!session)
+  if (!session) {
+    device_.note_refusal("connection: " + reason_of(session.error()));
     return peer->refuse(hello.version, reason_code_for(session.error().code), reason_of(session.error()));
+  }
+  device_.note_connection(peer->link->source(), hello.client_id, peer->proof);
 
   const auto connection = std::make_shared<mqtt_connection>(context_, inbox_, sessions_, peer, hello, *session);
   connections_[peer.get()] = connection;
@@ -139,8 +143,10 @@ void mqtt_broker::follow_filters(const mqtt_session& session) {
 }
 
 void mqtt_broker::follow_shared(const mqtt_session& session) {
-  for (const auto& [filter, options] : session.subscriptions)
+  for (const auto& [filter, options] : session.subscriptions) {
     follow_shared(filter);
+    publisher_.gather_shared(filter);
+  }
 }
 
 /// A shared subscription reads the inbox while one of its sessions is connected.
@@ -159,7 +165,12 @@ void mqtt_broker::follow_shared(const std::string& filter) {
 }
 
 void mqtt_broker::follow_settings() {
+  for (const auto& [peer, connection] : connections_)
+    if (!accepts(*context_.config, peer->proof))
+      connection->end(mqtt::reason_code::not_authorized, reason_for_ending(peer->proof));
   refusals_.retry_now();
+  topics_.follow_settings();
+  from_bots_->configure();
   for (const auto& each : sessions_.list())
     follow_filters(*each);
   for (const auto& [peer, connection] : connections_) {
@@ -175,11 +186,6 @@ void mqtt_broker::disconnect(const peer_ptr& peer, mqtt::reason_code code, const
     found->second->end(code, reason);
 }
 
-void mqtt_broker::disconnect_all(mqtt::reason_code code, const std::string& reason) {
-  for (const auto& [peer, connection] : connections_)
-    connection->end(code, reason);
-}
-
 void mqtt_broker::advance() {
   do {
     while (sessions_.has_active())
@@ -192,6 +198,7 @@ void mqtt_broker::advance() {
       }));
     wills_.advance();
     send_refused_again();
+    from_bots_->advance();
     for (const auto& [filter, reader] : shared_readers_)
       reader->dispatch();
   } while (sessions_.has_active());
@@ -255,14 +262,16 @@ void mqtt_broker::remove(const connection_ptr& connection) {
   const auto& session = connection->session;
   connections_.erase(connection->peer.get());
   descriptors_.set(connections_.empty() ? 0 : descriptors_.get() - 1);
+  device_.note_disconnection();
   congested_.erase(connection);
   writing_.insert(connection);
   inbox_.remove(connection.get());
   limit_backlog(connection);
   session->connection = nullptr;
   session->ends = wall_ms{value(context_.wall()) + std::uint64_t{session->expiry_s} * 1'000};
+  const auto given_back = session->queue.detach();
   follow_shared(*session);
-  for (const auto& each : session->queue.detach())
+  for (const auto& each : given_back)
     if (const auto reader = shared_readers_.find(each.shared_filter); reader != shared_readers_.end())
       inbox_.offer_again(reader->second, each.id);
   wills_.start_delay(*session);
@@ -316,8 +325,16 @@ void mqtt_broker::end_expired_sessions() {
 
 void mqtt_broker::erase_expired() {
   end_expired_sessions();
-  for (const auto& each : sessions_.list())
+  std::set<std::string> shared_filters;
+  for (const auto& each : sessions_.list()) {
     each->queue.erase_expired();
+    if (each->connection != nullptr) // a withdrawn delivery may need a PUBREL
+      sessions_.note_activity(*each);
+    if (each->connection == nullptr && each->queue.size_bytes() > 0)
+      shared_filters.insert_range(each->subscriptions | std::views::keys | std::views::filter(mqtt::is_shared));
+  }
+  for (const auto& each : shared_filters)
+    publisher_.gather_shared(each);
   retained_.erase_expired();
   refusals_.erase_expired();
 }

@@ -1,30 +1,32 @@
 #pragma once
-// The MQTT server of one account: connections, sessions, subscriptions and wills. Accounts share no topics.
+// The MQTT server of one account: connections, sessions, subscriptions and wills.
 
+#include "gateway/broker/bot_publishes.hpp"
 #include "gateway/broker/shared_reader.hpp"
+#include "gateway/broker/topic_reader.hpp"
 #include "gateway/broker/waiting_wills.hpp"
 
 namespace signet::gateway {
 
 class mqtt_broker {
 public:
-  mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox);
+  mqtt_broker(account_context& context, send_queue& outbox, inbox_window& inbox, device_state& device);
   /// Closes the connections. Their wills are published by the next broker of the account.
   ~mqtt_broker();
 
-  /// The password has been checked.
+  /// Its credential has been checked.
   void connect(const peer_ptr& peer, mqtt::connect hello);
   void receive(const peer_ptr& peer, std::vector<mqtt::packet> packets, const credit_ptr& credit);
   /// The connection was lost, or must be ended for this reason.
   void disconnect(const peer_ptr& peer, mqtt::reason_code code, const std::string& reason);
-  void disconnect_all(mqtt::reason_code code, const std::string& reason);
-  /// After the account's mappings have changed.
+  /// After the account's settings have changed.
   void follow_settings();
+  void take_topics() { topics_.take_waiting(); }
 
   /// Does what the inputs since the last call have made due. A commit and write_output() must follow.
   void advance();
   void write_output();
-  bool has_work() const { return sessions_.has_active(); }
+  bool has_work() const { return sessions_.has_active() || from_bots_->has_work(); }
   void erase_expired();
   void erase_recipient(const permalink& who);
 
@@ -57,11 +59,15 @@ private:
   account_context& context_;
   send_queue& outbox_;
   inbox_window& inbox_;
+  device_state& device_;
   retained_messages retained_;
   session_table sessions_;
   refusals refusals_;
   publisher publisher_;
+  topic_reader topics_{context_, publisher_, sessions_};
   waiting_wills wills_;
+  const std::shared_ptr<bot_publishes> from_bots_ =
+      std::make_shared<bot_publishes>(context_, inbox_, publisher_, refusals_);
   std::map<std::string, std::shared_ptr<shared_reader>> shared_readers_; // by filter
   std::unordered_map<const mqtt_peer*, connection_ptr> connections_;
   std::set<connection_ptr> writing_, congested_;

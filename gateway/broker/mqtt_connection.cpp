@@ -78,9 +78,10 @@ void mqtt_connection::write_next() {
   const auto& next = *queue.next();
   const auto origin = next.from_inbox;
   // MQTT does not let a publish expire once its delivery has begun, but the cluster's TTL still applies.
-  if (next.message->has_expired(context_.wall()) && (next.id == 0 || origin))
+  const auto now = context_.wall();
+  if ((next.message->has_expired(now) && (next.id == 0 || origin)) || next.is_withdrawn(*context_.config, now))
     return queue.skip_next();
-  auto packet = next.to_packet(version, context_.wall());
+  auto packet = next.to_packet(version, now);
   packet.id = packet.quality == mqtt::qos::at_most_once ? 0 : 1; // for its size
   const auto bytes_max = std::min<std::size_t>(
       packet_bytes_max_, settings.max_delivery_bytes == 0 ? UINT32_MAX : settings.max_delivery_bytes);

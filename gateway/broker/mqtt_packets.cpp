@@ -3,6 +3,14 @@
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
+namespace {
+
+/// Following the inbox looks at all subscriptions of a session, so other changes skip it.
+bool concerns_inbox(const account_config& account, std::ranges::range auto&& filters) {
+  return std::ranges::any_of(filters, [&](const std::string& each) { return may_match_inbox(account, each); });
+}
+
+} // namespace
 
 void mqtt_broker::receive(const peer_ptr& peer, std::vector<mqtt::packet> packets, const credit_ptr& credit) {
   const auto found = connections_.find(peer.get());
@@ -51,7 +59,7 @@ void mqtt_broker::on_publish(const connection_ptr& from, mqtt::publish packet, c
   auto on_outcome = [this, from, ticket, message, credit](const status& outcome) {
     answer_publish(*from, ticket, message, outcome);
   };
-  from->answers.note_submission(ticket, publisher_.publish(message, from->session, std::move(on_outcome)));
+  from->answers.note_submission(ticket, publisher_.publish(message, from->session, std::move(on_outcome), {}, credit));
 }
 
 void mqtt_broker::answer_publish(mqtt_connection& to, std::uint64_t ticket, const local_message_ptr& message,
@@ -86,8 +94,10 @@ mqtt::reason_code mqtt_broker::add_subscription(mqtt_connection& from, const mqt
   const subscription_options options{
       is_shared ? std::min(wanted.quality_max, mqtt::qos::at_least_once) : wanted.quality_max,
       !is_shared && (wanted.no_local || from.is_bridge), wanted.retain_as_published || from.is_bridge, identifier};
+  topics_.prepare_subscription(session, wanted.filter);
   const bool existed = sessions_.subscribe(session, wanted.filter, options);
   follow_shared(wanted.filter);
+  publisher_.gather_shared(wanted.filter);
   if (!is_shared && (wanted.retained == mqtt::retain_handling::always ||
                      (wanted.retained == mqtt::retain_handling::if_new && !existed)))
     for (const auto& each : retained_.find(wanted.filter)) {
@@ -105,6 +115,8 @@ void mqtt_broker::on_subscribe(const connection_ptr& from, const mqtt::subscribe
   for (const auto& each : packet.filters)
     answer.codes.push_back(add_subscription(*from, each, identifier));
   from->send(std::move(answer));
+  if (!concerns_inbox(*context_.config, packet.filters | std::views::transform(&mqtt::subscription::filter)))
+    return;
   follow_filters(*from->session);
   from->follow_inbox();
 }
@@ -120,6 +132,8 @@ void mqtt_broker::on_unsubscribe(const connection_ptr& from, const mqtt::unsubsc
       answer.codes.push_back(existed ? mqtt::reason_code::success : mqtt::reason_code::no_subscription_existed);
   }
   from->send(std::move(answer));
+  if (!concerns_inbox(*context_.config, packet.filters))
+    return;
   follow_filters(*from->session);
   from->follow_inbox();
 }

@@ -2,6 +2,7 @@
 // What the actor of an MQTT connection shares with the account that it has logged in to.
 
 #include "actors/bridge/link.hpp"
+#include "gateway/accounts/credentials.hpp"
 
 #include <atomic>
 
@@ -27,6 +28,7 @@ struct mqtt_peer {
   const client_link_ptr link;
   std::function<void()> on_close; ///< set before the peer is shared; any thread may call it
   std::string subject, client_id; ///< for the log; set before the peer is shared
+  credential proof;               ///< the same
   std::atomic<std::size_t> held_bytes{0};
   std::atomic<bool> is_end_logged{false};
 };

@@ -3,6 +3,7 @@
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/accounts/topic_rules.hpp"
 #include "gateway/broker/mqtt_connection.hpp"
+#include "messages/entries/actor_request.hpp"
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
@@ -15,6 +16,20 @@ mqtt_session* choose_member(subscriber_index::subscribers& of) {
   if (auto* connected = of.choose([](const mqtt_session& each) { return each.connection != nullptr; }))
     return connected;
   return of.choose([](const mqtt_session&) { return true; });
+}
+
+/// Nobody waits for its answer, so the actor treats it as the event of a hook.
+result<std::optional<submission>> request_to_actor(const permalink& bot, topic_route route,
+                                                   const mqtt::publish& packet) {
+  const actor_request request{{.actor = std::move(route.actor),
+                               .type = std::move(route.type),
+                               .headers = {{"topic", packet.topic}, {std::string{hook_header}, "true"}}},
+                              std::string{as_text(packet.payload)}};
+  return check_actor_request(request).transform([&] {
+    auto out = submission_of(bot, request);
+    out.message.ttl_s = packet.props.find_number(mqtt::property_id::message_expiry_interval).value_or(0);
+    return std::optional{std::move(out)};
+  });
 }
 
 } // namespace
@@ -35,6 +50,8 @@ result<std::optional<submission>> publisher::translate(const local_message& mess
   const auto to = context_.shared.names.find_recipient(*context_.config, route->recipient);
   if (!to)
     return std::unexpected(to.error());
+  if (!route->actor.empty())
+    return request_to_actor(*to, std::move(*route), packet);
   const auto answered = packet.props.find_user("signet-reply-to");
   const auto reply_to = answered ? link::parse(*answered) : link{};
   if (!reply_to)
@@ -51,9 +68,9 @@ result<std::optional<submission>> publisher::translate(const local_message& mess
 }
 
 std::uint64_t publisher::publish(const local_message_ptr& message, const session_ptr& from, callback then,
-                                 std::optional<deduplication_key> key) {
+                                 std::optional<deduplication_key> key, std::shared_ptr<void> credit) {
   const auto& packet = message->packet;
-  accepted_publish what{message, from};
+  accepted_publish what{.message = message, .from = from, .credit = std::move(credit)};
   if (packet.quality == mqtt::qos::exactly_once && packet.id != 0) {
     what.fingerprint = keyed_hash(*context_.config, "publish", {packet.topic, as_text(packet.payload)});
     key = packet_key(from->token, packet.id, *what.fingerprint);
@@ -74,7 +91,7 @@ std::uint64_t publisher::publish(const local_message_ptr& message, const session
   // A repeat shares the first outcome, even if it would be refused now.
   if (const auto known = !checked && key ? outbox_.repeat(*key, on_outcome) : std::nullopt)
     return *known;
-  context_.shared.counts.messages_ignored += checked ? 1 : 0;
+  context_.shared.counts.messages_ignored += checked && !shares_topic(*context_.config, packet.topic) ? 1 : 0;
   on_outcome({0, checked || is_finished ? std::nullopt : std::optional{checked.error()}});
   return 0;
 }
@@ -100,7 +117,8 @@ bool publisher::has_finished(const accepted_publish& what) {
 
 status publisher::check_space(const local_message& message) const {
   auto space = context_.shared.disk.check_space();
-  bool is_queued = false;
+  bool is_queued = !space && shares_topic(*context_.config, message.packet.topic) && !message.packet.payload.empty() &&
+                   context_.shared.topics.needs_row(message);
   if (!space && message.packet.quality != mqtt::qos::at_most_once)
     sessions_.subscribers().for_each_match(message.packet.topic, [&](const std::string&, const auto& found) {
       is_queued = is_queued ||
@@ -119,8 +137,11 @@ void publisher::finish(const accepted_publish& what) {
   const bool has_subscribers = distribute(what);
   if (packet.retain)
     retained_.put(what.message);
+  const bool is_shared = shares_topic(*context_.config, packet.topic);
+  if (is_shared)
+    context_.share({what.message, what.credit});
   if (what.fingerprint)
-    sessions_.note_unreleased(*what.from, packet.id, *what.fingerprint, has_subscribers || packet.retain);
+    sessions_.note_unreleased(*what.from, packet.id, *what.fingerprint, has_subscribers || packet.retain || is_shared);
 }
 
 bool publisher::distribute(const accepted_publish& what) {
@@ -152,15 +173,35 @@ void publisher::enqueue(mqtt_session& to, delivery what) {
   sessions_.note_activity(to);
 }
 
+void publisher::reassign(const delivery& what, subscriber_index::subscribers& among) {
+  auto& to = *choose_member(among);
+  delivery again{.message = what.message, .recipient = what.recipient, .local_share = what.local_share};
+  to.subscriptions.at(what.local_share).apply_to(again);
+  enqueue(to, std::move(again));
+}
+
 void publisher::reassign_shared(mqtt_session& ended) {
-  for (const auto& each : ended.queue.take_local_shares()) {
-    auto* const members = sessions_.subscribers().find(each.local_share);
-    if (members == nullptr)
+  for (const auto& each : ended.queue.take_local_shares())
+    if (auto* const members = sessions_.subscribers().find(each.local_share))
+      reassign(each, *members);
+}
+
+void publisher::gather_shared(const std::string& filter) {
+  auto* const members = mqtt::is_shared(filter) ? sessions_.subscribers().find(filter) : nullptr;
+  if (members == nullptr)
+    return;
+  std::optional<std::size_t> held_bytes; // by the fullest member that is connected
+  for (const auto* const each : members->by_token | std::views::values)
+    if (each->connection != nullptr)
+      held_bytes = std::max(held_bytes.value_or(0), each->queue.size_bytes());
+  constexpr std::size_t held_bytes_max = session_bytes_max / 2;
+  for (auto* const absent : members->by_token | std::views::values) {
+    if (!held_bytes || *held_bytes >= held_bytes_max || absent->connection != nullptr)
       continue;
-    auto& to = *choose_member(*members);
-    delivery again{.message = each.message, .recipient = each.recipient, .local_share = each.local_share};
-    to.subscriptions.at(each.local_share).apply_to(again);
-    enqueue(to, std::move(again));
+    for (const auto& each : absent->queue.take_share(filter, held_bytes_max - *held_bytes)) {
+      *held_bytes += each.message->size_bytes();
+      reassign(each, *members);
+    }
   }
 }
 
@@ -174,6 +215,7 @@ refused_publish publisher::describe_refusal(const local_message_ptr& message, co
 
 void publisher::report_refusal(const local_message& message, const error& why) const {
   ++context_.shared.counts.messages_refused;
+  device_.note_refusal("publish on " + message.packet.topic + ": " + reason_of(why));
   log_warning("publish_refused", context_.subject() + " code=" + std::string{name(why.code)},
               log_field("topic", message.packet.topic) + log_field("reason", reason_of(why)));
 }

@@ -32,9 +32,15 @@ void session_queue::load(bytes_view suffix, bytes_view row) {
     return;
   }
   last_sequence_ = saved_sequence_ = row_reader{suffix}.number();
-  auto loaded = decode_delivery(last_sequence_, row);
+  auto loaded = decode_delivery(last_sequence_, row, context_.shared.topics);
+  const auto id = loaded.id;
+  const bool is_lost = !loaded.message && !loaded.from_inbox && !loaded.is_released;
+  if (is_lost && id == 0)
+    return context_.erase(table::deliveries, key_of(loaded));
   set_contents(loaded, std::exchange(loaded.message, nullptr));
-  loaded.id == 0 ? waiting_.push_back(std::move(loaded)) : mark_unwritten(add_in_flight(std::move(loaded)));
+  id == 0 ? waiting_.push_back(std::move(loaded)) : mark_unwritten(add_in_flight(std::move(loaded)));
+  if (is_lost)
+    abandon(id);
 }
 
 void session_queue::save() {
@@ -262,17 +268,36 @@ std::vector<message_id> session_queue::discard_inbox_messages() {
 }
 
 void session_queue::erase_expired() {
-  erase_waiting([now = context_.wall()](const delivery& each) { return each.message->has_expired(now); });
+  const auto now = context_.wall();
+  erase_waiting([&](const delivery& each) { return each.message->has_expired(now); });
+  erase_incomplete([&](const delivery& each) { return each.is_withdrawn(*context_.config, now); });
+}
+
+std::vector<delivery> session_queue::take_share(const std::string& filter, std::size_t bytes_max) {
+  std::vector<delivery> out;
+  std::size_t taken_bytes = 0;
+  erase_incomplete([&](const delivery& each) {
+    if (!each.message || each.local_share != filter || taken_bytes >= bytes_max)
+      return false;
+    taken_bytes += out.emplace_back(each).message->size_bytes();
+    return true;
+  });
+  std::ranges::sort(out, {}, &delivery::sequence);
+  return out;
 }
 
 void session_queue::erase_recipient(const permalink& who) {
-  erase_waiting([&](const delivery& each) { return each.recipient == who; });
+  erase_incomplete([&](const delivery& each) { return each.recipient == who; });
+}
+
+void session_queue::erase_incomplete(const std::function<bool(const delivery&)>& selects) {
   std::vector<mqtt::packet_id> erased;
   for (const auto& [id, each] : in_flight_)
-    if (each.recipient == who)
+    if (selects(each))
       erased.push_back(id);
   for (const auto each : erased)
     abandon(each);
+  erase_waiting(selects);
 }
 
 } // namespace signet::gateway

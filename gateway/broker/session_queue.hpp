@@ -56,6 +56,8 @@ public:
   std::vector<inbox_origin> detach();
   /// The session is ending. Returns its incomplete deliveries with a `local_share`, in order, and only once.
   std::vector<delivery> take_local_shares();
+  /// Gives up its incomplete deliveries of this shared subscription, in order, until it has about `bytes_max`.
+  std::vector<delivery> take_share(const std::string& filter, std::size_t bytes_max);
   /// These concern the contents of inbox messages that wait, apart from those of shared subscriptions.
   bool has_inbox_messages() const;
   std::vector<message_id> unexpired_inbox_ids() const;
@@ -65,6 +67,7 @@ public:
   /// The inbox no longer has those messages.
   void abandon_awaited();
 
+  /// Also the deliveries that are withdrawn.
   void erase_expired();
   void erase_recipient(const permalink& who);
   std::size_t size_bytes() const { return size_bytes_; }
@@ -75,6 +78,7 @@ private:
   void write_row(const delivery& what);
   void set_contents(delivery& of, local_message_ptr to);
   void erase_waiting(const std::function<bool(const delivery&)>& selects);
+  void erase_incomplete(const std::function<bool(const delivery&)>& selects);
   void forget_waiting(delivery& what);
   delivery& add_in_flight(delivery what);
   void mark_unwritten(delivery& what);

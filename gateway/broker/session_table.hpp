@@ -48,7 +48,7 @@ private:
   account_context& context_;
   gauge_share queued_bytes_;
   std::map<std::string, session_ptr> by_client_id_;
-  subscriber_index subscribers_;
+  subscriber_index subscribers_{context_};
   std::map<std::uint64_t, session_ptr> active_; // by token
   std::set<std::uint64_t> changed_;
 };

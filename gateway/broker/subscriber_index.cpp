@@ -1,23 +1,6 @@
 #include "gateway/broker/subscriber_index.hpp"
 
-#include "messages/mqtt/topics.hpp"
-
 namespace signet::gateway {
-namespace {
-
-/// Each level is followed by a slash.
-std::string literal_levels(std::string_view filter) {
-  const std::string plain{unshared(filter)};
-  const auto wildcard = plain.find_first_of("+#");
-  return wildcard == std::string::npos ? plain + "/" : plain.substr(0, wildcard);
-}
-
-} // namespace
-
-std::string_view unshared(std::string_view filter) {
-  constexpr std::string_view prefix = "$share/";
-  return filter.starts_with(prefix) ? filter.substr(filter.find('/', prefix.size()) + 1) : filter;
-}
 
 mqtt_session* subscriber_index::subscribers::choose(const std::function<bool(const mqtt_session&)>& is_suitable) {
   auto each = by_token.upper_bound(last_chosen);
@@ -33,38 +16,32 @@ mqtt_session* subscriber_index::subscribers::choose(const std::function<bool(con
 }
 
 void subscriber_index::add(mqtt_session& session, const std::string& filter) {
-  by_prefix_[literal_levels(filter)][filter].by_token[session.token] = &session;
+  filters_.find_or_add(unshared(filter))[filter].by_token[session.token] = &session;
+  if (may_match_shared(*context_.config, unshared(filter)))
+    context_.shared.topics.subscribe(context_.config->id, filter, session.is_persistent());
 }
 
 void subscriber_index::remove(const mqtt_session& session, const std::string& filter) {
-  const auto prefix = literal_levels(filter);
-  auto& filters = by_prefix_.at(prefix);
-  auto& sessions = filters.at(filter).by_token;
+  auto& sessions = find(filter)->by_token;
   sessions.erase(session.token);
-  if (sessions.empty())
-    filters.erase(filter);
-  if (filters.empty())
-    by_prefix_.erase(prefix);
+  if (!sessions.empty())
+    return;
+  filters_.erase(unshared(filter), filter);
+  if (!context_.config->subscribe.empty())
+    context_.shared.topics.unsubscribe(context_.config->id, filter);
 }
 
 subscriber_index::subscribers* subscriber_index::find(const std::string& filter) {
-  const auto filters = by_prefix_.find(literal_levels(filter));
-  return filters != by_prefix_.end() && filters->second.contains(filter) ? &filters->second.at(filter) : nullptr;
+  auto* const found = filters_.find(unshared(filter));
+  return found != nullptr && found->contains(filter) ? &found->at(filter) : nullptr;
 }
 
 void subscriber_index::for_each_match(std::string_view topic,
                                       const std::function<void(const std::string&, subscribers&)>& visit) {
-  if (by_prefix_.empty())
-    return;
-  const auto levels = std::string{topic} + "/";
-  for (std::size_t end = 0;; end = levels.find('/', end) + 1) {
-    if (const auto found = by_prefix_.find(std::string_view{levels}.substr(0, end)); found != by_prefix_.end())
-      for (auto& [filter, sessions] : found->second)
-        if (mqtt::matches(unshared(filter), topic))
-          visit(filter, sessions);
-    if (end == levels.size())
-      return;
-  }
+  filters_.for_each_match(topic, [&](auto& found) {
+    for (auto& [filter, sessions] : found)
+      visit(filter, sessions);
+  });
 }
 
 } // namespace signet::gateway

@@ -1,13 +1,10 @@
 #pragma once
-// Finds the sessions that are subscribed to a topic, without looking at all of them. A filter is indexed by its levels
-// before the first wildcard.
+// Finds the sessions that are subscribed to a topic, and tells the topic_exchange what they want of other accounts.
 
+#include "gateway/accounts/topic_rules.hpp"
 #include "gateway/broker/mqtt_session.hpp"
 
 namespace signet::gateway {
-
-/// The filter without "$share/NAME/".
-std::string_view unshared(std::string_view filter);
 
 class subscriber_index {
 public:
@@ -18,6 +15,8 @@ public:
     mqtt_session* choose(const std::function<bool(const mqtt_session&)>& is_suitable);
   };
 
+  explicit subscriber_index(account_context& context) : context_{context} {}
+
   void add(mqtt_session& session, const std::string& filter);
   void remove(const mqtt_session& session, const std::string& filter);
   /// Null: nobody has this filter.
@@ -26,7 +25,8 @@ public:
                       const std::function<void(const std::string& filter, subscribers&)>& visit);
 
 private:
-  std::map<std::string, std::map<std::string, subscribers>, std::less<>> by_prefix_;
+  account_context& context_;
+  filter_tree<std::map<std::string, subscribers>> filters_; // with the name of their share
 };
 
 } // namespace signet::gateway

@@ -28,10 +28,21 @@ std::uint64_t account_context::commit_everything() {
 }
 
 void account_context::commit() {
+  if (to_share_.empty())
+    return void(commit_changes(nullptr));
+  shared.topics.publish(config->id, std::exchange(to_share_, {}), [this](std::vector<row_change> rows, auto then) {
+    add_changes(std::move(rows), true);
+    return commit_changes(std::move(then));
+  });
+}
+
+bool account_context::commit_changes(std::function<void()> then) {
   if (!has_changes())
-    return;
-  last_commit_ += is_awaited_ ? 1 : 0;
-  out.commit(std::exchange(changes_, {}), std::exchange(is_awaited_, false));
+    return false;
+  const bool is_awaited = std::exchange(is_awaited_, false);
+  last_commit_ += is_awaited ? 1 : 0;
+  out.commit(std::exchange(changes_, {}), is_awaited, std::move(then));
+  return is_awaited;
 }
 
 void account_context::finish_commit() {

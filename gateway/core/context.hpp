@@ -2,9 +2,11 @@
 // What the parts of an account share. An account only decides: it never blocks, reads time and randomness from here,
 // and asks for everything else through account_outputs. The results come back as inputs (service/account_input.hpp).
 
+#include "gateway/relay/presence_session.hpp"
 #include "gateway/relay/receiver.hpp"
 #include "gateway/relay/sender.hpp"
 #include "gateway/runtime/monitoring.hpp"
+#include "gateway/topics/topic_exchange.hpp"
 
 namespace signet::gateway {
 
@@ -13,14 +15,19 @@ using client_core::deadline;
 class account_outputs {
 public:
   virtual ~account_outputs() = default;
-  /// Each of these three is not called again before its result: send_round, read_result and webhook_answered.
+  /// Each of these is not called again before its result: send_round, read_result, presence_shown and
+  /// webhook_answered.
   virtual void send(send_request request) = 0;
   virtual void read(read_request request) = 0;
+  virtual void show_presence(presence_request request) = 0;
   virtual void post_webhook(received_ptr message) = 0;
   /// The next read() starts at the cursor, with a new connection.
   virtual void close_receiver() = 0;
-  /// In one transaction. If it is awaited, the result is commit_finished. Otherwise it may wait for other changes.
-  virtual void commit(std::vector<row_change> changes, bool is_awaited) = 0;
+  /// In one transaction. If it is awaited, the result is commit_finished, and `then` is called before that, even if
+  /// the account has ended. It may be null. Otherwise the commit may wait for other changes.
+  virtual void commit(std::vector<row_change> changes, bool is_awaited, std::function<void()> then) = 0;
+  /// Returns a function that any thread may call. Its result is topics_readable.
+  virtual std::function<void()> make_topic_waker() = 0;
   /// The result is timer_fired.
   virtual void wake_at(deadline time) = 0;
 };
@@ -30,6 +37,7 @@ struct account_environment {
   const clock_source& clock;
   random_source& random;
   const store& disk;
+  topic_exchange& topics;
   peer_names& names;
   metrics& counts;
   const std::atomic<bool>& is_stopping; ///< no new work is taken
@@ -48,6 +56,12 @@ public:
   const account_environment shared;
   account_config_ptr config;
   account_outputs& out;
+  struct presence_facts {
+    bool has_clients = false; ///< with MQTT, now or a moment ago
+    bool is_watched = false;  ///< by a bot to which the account has sent
+    /// Any session would show the account as online.
+    bool ends_idle_sessions() const { return is_watched && !has_clients; }
+  } presence;
 
   std::string subject() const { return log_field("account", config->name); }
   /// It has 63 bits, so that a counter can start with it.
@@ -69,11 +83,14 @@ public:
   void erase_prefix(storage::table_ref where, bytes prefix) {
     add_change({row_change::kind::erase_prefix, where, std::move(prefix)});
   }
+  /// The other accounts get it when the next commit is durable.
+  void share(topic_publish what) { to_share_.push_back(std::move(what)); }
+  const std::vector<topic_publish>& to_share() const { return to_share_; }
   /// Unless they are awaited, no packet waits for them, and they do not count as a commit.
   void add_changes(std::vector<row_change> changes, bool are_awaited);
   /// Returns the number of a commit that makes all changes so far durable.
   std::uint64_t commit_everything();
-  bool has_changes() const { return !changes_.empty() || is_awaited_; }
+  bool has_changes() const { return !changes_.empty() || is_awaited_ || !to_share_.empty(); }
   void commit();
   void finish_commit();
   /// Commits are numbered from 1, and finish in that order.
@@ -85,8 +102,11 @@ private:
     changes_.push_back(std::move(what));
     is_awaited_ = true;
   }
+  /// Returns whether the commit is awaited.
+  bool commit_changes(std::function<void()> then);
 
   std::vector<row_change> changes_;
+  std::vector<topic_publish> to_share_;
   bool is_awaited_ = false;
   std::uint64_t last_commit_ = 0, finished_commits_ = 0;
   deadline wanted_timer_ = deadline::max();

@@ -371,7 +371,8 @@ void inbox_window::tick() {
   if (now > cache_expires_)
     drop_cache();
   const bool has_work = is_running_ || seeks_end() || !waiters_.empty() || !to_save_.empty();
-  if (consumers_.is_empty() && !has_work && now > last_used_ + receiver_idle_max())
+  const bool is_unused = context_.presence.ends_idle_sessions() || now > last_used_ + receiver_idle_max();
+  if (consumers_.is_empty() && !has_work && is_unused)
     close_receiver();
 }
 

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t round_messages_max = 4 * batch_messages_max, round_bytes_max = 4 << 20;
 constexpr std::size_t round_recipients_max = 256, recipient_messages_min = 16, pipelined_messages_min = 32;
 constexpr std::chrono::seconds sender_keep_alive_period{15}, sender_idle_max{600}, surplus_sender_idle_max{1},
-    stall_tolerance{10};
+    stall_tolerance{10}, watcher_check_period{300};
 
 } // namespace
 
@@ -177,10 +177,15 @@ void send_queue::start_round() {
     request.messages.push_back(std::move(queued_.front()));
   }
   request.leaves_in_flight = failures_ == 0 && (!queued_.empty() || request.messages.size() >= pipelined_messages_min);
+  request.finds_watchers = context_.presence.has_clients && !has_in_flight_ && context_.now() >= next_watcher_check_;
   start(std::move(request));
 }
 
 void send_queue::finish_round(send_round round) {
+  if (round.is_watched) {
+    context_.presence.is_watched = *round.is_watched;
+    next_watcher_check_ = context_.now() + watcher_check_period;
+  }
   next_keep_alive_ = context_.now() + sender_keep_alive_period;
   const auto kind = std::exchange(running_, std::nullopt).value();
   if (kind == send_request::kind::review)
@@ -240,7 +245,8 @@ void send_queue::maintain_connection() {
     return;
   if (context_.shared.counts.idle_senders < context_.shared.idle_senders_max)
     idle_gauge_.set(1);
-  if (context_.is_due(last_round_ + (idle_gauge_.get() > 0 ? sender_idle_max : surplus_sender_idle_max))) {
+  const bool may_stay = idle_gauge_.get() > 0 && !context_.presence.ends_idle_sessions();
+  if (context_.is_due(last_round_ + (may_stay ? sender_idle_max : surplus_sender_idle_max))) {
     idle_gauge_.set(0);
     start({send_request::kind::close});
   } else if (context_.is_due(next_keep_alive_)) {

@@ -2,6 +2,7 @@
 
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/http/open_requests.hpp"
+#include "gateway/http/request_body.hpp"
 #include "messages/entries/turn_span.hpp"
 #include "messages/util/base64.hpp"
 #include "messages/util/json_input.hpp"
@@ -56,12 +57,37 @@ void respond_to_call(const exchange& at, const send_answer& answer, const outcom
   });
 }
 
+status check_not_encoded(const exchange& at) {
+  const auto coding = ascii_lowercase(at.request.header("content-encoding"));
+  if (coding.empty() || coding == "identity")
+    return {};
+  return fail(ec::configuration, "a request to an actor cannot carry a Content-Encoding; send the body uncompressed");
+}
+
+status complete_request(const exchange& at, actor_request& into) {
+  if (const auto trace = parse_traceparent(at.request.header("traceparent"))) {
+    into.traceparent = to_traceparent(*trace);
+    into.tracestate = passable_tracestate(at.request.header("tracestate"));
+  }
+  return check_actor_request(into);
+}
+
 } // namespace
 
+status read_hook_request(const exchange& at, actor_call& into) {
+  auto room = actor_request_bytes_max;
+  for (const auto& [name, text] : into.request.headers)
+    room -= std::min(room, name.size() + text.size());
+  auto body = check_not_encoded(at).and_then([&] { return complete_request(at, into.request); }).and_then([&] {
+    return request_body::read_for_actor(at, room);
+  });
+  return body.and_then([&](request_body& read) { return read.put_into(into.request, at); })
+      .transform([&](const digest& file) { into.body_file = file; });
+}
+
 status read_actor_request(const exchange& at, actor_request& into) {
-  if (const auto coding = ascii_lowercase(at.request.header("content-encoding"));
-      !coding.empty() && coding != "identity")
-    return fail(ec::configuration, "a request to an actor cannot carry a Content-Encoding; send the body uncompressed");
+  if (auto checked = check_not_encoded(at); !checked)
+    return checked;
   while (into.body.size() <= actor_request_bytes_max) {
     const auto part = at.connection.read_body();
     if (!part)
@@ -70,11 +96,7 @@ status read_actor_request(const exchange& at, actor_request& into) {
       break;
     into.body += as_text(*part);
   }
-  if (const auto trace = parse_traceparent(at.request.header("traceparent"))) {
-    into.traceparent = to_traceparent(*trace);
-    into.tracestate = passable_tracestate(at.request.header("tracestate"));
-  }
-  return check_actor_request(into);
+  return complete_request(at, into);
 }
 
 error lookup_failure(const error& cause) {
@@ -96,9 +118,8 @@ status call_actor(const exchange& at, const actor_call& call, const outcome_resp
   const posted_at_exit finish{at, input::send_ended{pending}};
   if (call.wait.count() > 0)
     at.post(input::reply_awaited{pending, call.bot});
-  const submission message{
-      call.bot,
-      {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(call.request), {}, 0, {}}};
+  auto message = submission_of(call.bot, call.request);
+  message.message.file = call.body_file;
   at.post(input::send_submitted{pending, message, call.key});
   return await_answer(at, pending, call.key, call.wait).transform([&](const send_answer& answer) {
     if (answer.has_waited && answer.sent.reply.empty())

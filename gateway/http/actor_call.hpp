@@ -12,6 +12,7 @@ struct actor_call {
   std::chrono::seconds wait{};
   std::optional<deduplication_key> key{};
   bool is_kept_open = false; ///< after status 202, the sender can ask for it by its id
+  digest body_file{};        ///< zero: the request holds its body
 };
 
 struct actor_outcome {
@@ -23,6 +24,8 @@ struct actor_outcome {
 
 /// Reads the body into the request, and checks all of that.
 status read_actor_request(const exchange& at, actor_request& into);
+/// The same, but a large body is uploaded as a file.
+status read_hook_request(const exchange& at, actor_call& into);
 /// Fails unless the kind opens the type of the call to the account. Without `is_type`, that is the name of a query.
 status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type = true);
 /// The error for HTTP after a failure of the lookup_pool.

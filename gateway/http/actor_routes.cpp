@@ -131,7 +131,11 @@ status take_hook(const exchange& at, const std::string& secret) {
     if (at.request.headers.contains(name))
       call.request.headers[name] = at.request.header(name);
   call.request.headers[std::string{hook_header}] = "true";
-  return read_actor_request(at, call.request).and_then([&] { return check_open_to_clients(at, call); }).and_then([&] {
+  if (!at.request.raw_query.empty())
+    call.request.headers[std::string{query_header}] = at.request.raw_query;
+  if (at.request.method == "GET")
+    call.request.headers[std::string{method_header}] = "GET";
+  return check_open_to_clients(at, call).and_then([&] { return read_hook_request(at, call); }).and_then([&] {
     return call_actor(at, call, [&](const send_answer& answer, const actor_outcome& outcome) {
       return respond_with_outcome(at, outcome, answer.sent.link.hex());
     });

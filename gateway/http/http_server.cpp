@@ -85,7 +85,7 @@ void http_server::accept_one(const listener& at) {
   threads_.run([this, socket, uses_tls = at.uses_tls, from] { serve(socket->get(), uses_tls, from); });
 }
 
-result<descriptor> http_server::adopt(const std::string& address) {
+result<descriptor> http_server::adopt(const std::string& address, const client_certificate& shown) {
   boost::system::error_code invalid;
   const auto from = boost::asio::ip::make_address(address, invalid);
   std::array<int, 2> ends{};
@@ -95,16 +95,17 @@ result<descriptor> http_server::adopt(const std::string& address) {
   const auto socket = std::make_shared<descriptor>(ends[1]);
   if (invalid || entrance_.enter(from) != door::answer::welcome)
     return fail(ec::overloaded, "there are too many HTTP connections");
-  threads_.run([this, socket, from] { serve(socket->get(), false, from); });
+  threads_.run([this, socket, from, shown] { serve(socket->get(), false, from, shown); });
   return theirs;
 }
 
-void http_server::serve(int socket, bool uses_tls, const boost::asio::ip::address& from) {
+void http_server::serve(int socket, bool uses_tls, const boost::asio::ip::address& from,
+                        const client_certificate& forwarded) {
   bool has_logged_in = false;
-  const client peer{from.to_string(), [&] {
-                      if (!std::exchange(has_logged_in, true))
-                        entrance_.attached(from);
-                    }};
+  client peer{from.to_string(), [&] {
+                if (!std::exchange(has_logged_in, true))
+                  entrance_.attached(from);
+              }};
   try {
     const auto certificate = certificate_.load();
     auto over = uses_tls ? make_tls_stream(socket, *certificate) : make_plain_stream(socket);
@@ -112,7 +113,9 @@ void http_server::serve(int socket, bool uses_tls, const boost::asio::ip::addres
       throw std::bad_alloc{};
     socket_transport transport{socket, std::move(over)};
     http_connection connection{transport};
-    for (bool stays_open = transport.handshake(); stays_open; stays_open = connection.stays_open()) {
+    const bool is_open = transport.handshake();
+    peer.certificate = uses_tls ? transport.certificate() : forwarded;
+    for (bool stays_open = is_open; stays_open; stays_open = connection.stays_open()) {
       const auto request = connection.read_request();
       if (!request)
         connection.respond_with_problem(request.error().code == ec::too_large ? 431 : 400, request.error());

@@ -19,6 +19,7 @@ public:
     std::string address;
     /// Connections that have logged in no longer count against the lower limits for the others.
     std::function<void()> on_login;
+    client_certificate certificate{};
   };
   using handler = std::function<void(http_connection&, const http_request&, const client&)>;
 
@@ -31,7 +32,7 @@ public:
   void set_certificate(std::shared_ptr<const tls_context> certificate) { certificate_ = std::move(certificate); }
   void start();
   /// Returns a socket on which it serves a client with this address, without TLS. Any thread.
-  result<descriptor> adopt(const std::string& address);
+  result<descriptor> adopt(const std::string& address, const client_certificate& shown);
   /// Ends all connections, and waits for their fibers.
   void stop();
   std::size_t connections() const { return entrance_.connections(); }
@@ -43,7 +44,7 @@ private:
   };
   void accept_connections();
   void accept_one(const listener& at);
-  void serve(int socket, bool uses_tls, const boost::asio::ip::address& from);
+  void serve(int socket, bool uses_tls, const boost::asio::ip::address& from, const client_certificate& forwarded = {});
 
   const handler answer_;
   std::vector<listener> listeners_;

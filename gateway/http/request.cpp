@@ -120,6 +120,7 @@ status parse_target(std::string_view target, http_request& into) {
       return invalid;
     into.path.push_back(std::move(*segment));
   }
+  into.raw_query = query;
   while (!query.empty()) {
     auto field = take_until(query, '&');
     const auto name = percent_decoded(take_until(field, '='), true), text = percent_decoded(field, true);

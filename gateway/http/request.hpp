@@ -14,6 +14,7 @@ struct http_request {
   std::string method;
   std::vector<std::string> path; ///< its segments, decoded
   std::map<std::string, std::string> query;
+  std::string raw_query{};                    ///< as it stands in the URL
   std::map<std::string, std::string> headers; ///< by name in lower case; a repeated header is one list
   std::optional<std::uint64_t> content_length;
 
@@ -26,7 +27,7 @@ struct http_request {
   status allow_parameters(std::initializer_list<std::string_view> names) const;
 };
 
-/// Sets `path` and `query`. malformed.
+/// Sets `path`, `query` and `raw_query`. malformed.
 status parse_target(std::string_view target, http_request& into);
 
 /// Whether an Accept header ranks `type` above `other`: by weight, then by how specific their ranges are, then by

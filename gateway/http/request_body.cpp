@@ -8,6 +8,8 @@ namespace signet::gateway {
 namespace {
 
 constexpr std::string_view spooled_name = "body";
+/// GitHub sends up to 25 MB.
+constexpr std::uint64_t hook_body_bytes_max = 25 << 20;
 
 error upload_failure(const error& cause) {
   if (cause.code == ec::disk_full)
@@ -18,6 +20,8 @@ error upload_failure(const error& cause) {
 }
 
 std::unexpected<error> file_too_large(std::uint64_t limit) {
+  if (limit == hook_body_bytes_max)
+    return fail(ec::too_large, "the body may have at most 25 MiB; send a reference to larger contents");
   return fail(ec::too_large, "the cluster takes files of at most " + std::to_string(limit) +
                                  " bytes; its operator can raise storage.file_bytes_max");
 }
@@ -26,9 +30,19 @@ std::unexpected<error> file_too_large(std::uint64_t limit) {
 
 result<request_body> request_body::read(const exchange& at, bool must_be_file, const std::function<bool()>& is_repeat) {
   request_body out;
+  return out.read_all(at, must_be_file, is_repeat).transform([&] { return std::move(out); });
+}
+
+result<request_body> request_body::read_for_actor(const exchange& at, std::size_t text_bytes_max) {
+  request_body out;
+  out.text_bytes_max_ = text_bytes_max;
+  out.file_bytes_max_ = hook_body_bytes_max;
+  return out.read_all(at, false, [] { return false; }).transform([&] { return std::move(out); });
+}
+
+status request_body::read_all(const exchange& at, bool must_be_file, const std::function<bool()>& is_repeat) {
   hmac_sha256 hash{keyed_hash(*at.user.config, "body", {}).view()};
-  auto done =
-      must_be_file || at.request.content_length > payload_bytes_max ? out.begin_file(at, is_repeat()) : status{};
+  auto done = must_be_file || at.request.content_length > text_bytes_max_ ? begin_file(at, is_repeat()) : status{};
   while (done) {
     const auto part = at.connection.read_body();
     if (!part)
@@ -36,15 +50,14 @@ result<request_body> request_body::read(const exchange& at, bool must_be_file, c
     if (part->empty())
       break;
     hash.add(*part);
-    if (out.is_file())
-      done = out.append_to_file(at, *part);
-    else if (out.text_.append(as_text(*part)).size() > payload_bytes_max)
-      done = out.begin_file(at, is_repeat()).and_then([&] {
-        return out.append_to_file(at, as_bytes(std::exchange(out.text_, {})));
-      });
+    if (is_file())
+      done = append_to_file(at, *part);
+    else if (text_.append(as_text(*part)).size() > text_bytes_max_)
+      done =
+          begin_file(at, is_repeat()).and_then([&] { return append_to_file(at, as_bytes(std::exchange(text_, {}))); });
   }
-  out.hash_ = hash.finish();
-  return done.transform([&] { return std::move(out); });
+  hash_ = hash.finish();
+  return done;
 }
 
 status request_body::begin_file(const exchange& at, bool is_repeat) {
@@ -59,7 +72,7 @@ status request_body::begin_file(const exchange& at, bool is_repeat) {
   const auto limit = spool_->find_limit();
   if (!limit)
     return std::unexpected(upload_failure(limit.error()));
-  file_bytes_max_ = *limit;
+  file_bytes_max_ = std::min(file_bytes_max_, *limit);
   if (at.request.content_length > file_bytes_max_)
     return file_too_large(file_bytes_max_);
   const auto path = spool_->directory() / spooled_name;
@@ -98,6 +111,18 @@ status request_body::put_into(submission& to, const std::string& file_name, cons
   uploaded->name = file_name;
   to.message.attach(std::move(*uploaded));
   return {};
+}
+
+result<digest> request_body::put_into(actor_request& to, const exchange& at) {
+  if (!is_file()) {
+    to.body = std::move(text_);
+    return digest{};
+  }
+  to.body = body_in_file;
+  const auto spool = std::exchange(spool_, nullptr);
+  return run_file_job(at.shared, [&] { return spool->files().upload(spool->directory() / spooled_name, false); })
+      .transform([](const auto& uploaded) { return uploaded.stored().id(); })
+      .transform_error(upload_failure);
 }
 
 } // namespace signet::gateway

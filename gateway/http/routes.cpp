@@ -63,16 +63,19 @@ bool answer_without_login(const route_services& with, http_connection& connectio
 
 /// Answers the request if it fails.
 std::optional<login> log_in(const route_services& with, http_connection& connection, const http_request& request,
-                            const std::string& address) {
+                            const http_server::client& from) {
   // A browser adds stored credentials to the requests that any page makes.
-  if (request.headers.contains("origin")) {
+  const bool is_other_site = !from.certificate.serial.empty() && request.header("sec-fetch-site").ends_with("-site");
+  if (request.headers.contains("origin") || is_other_site) {
     connection.respond_with_problem(
         {ec::not_authorized, "web pages may not use this API; use MQTT over WebSocket, or the JavaScript client"});
     return std::nullopt;
   }
   const auto given = parse_basic_credentials(request.header("authorization"));
-  auto user = given ? with.logins.check(given->user, given->password, address)
-                    : fail(ec::not_authorized, "log in with Basic authentication, as in: curl -u ACCOUNT:PASSWORD");
+  const auto [name, password] = given.value_or(basic_credentials{});
+  auto user = given || !from.certificate.serial.empty()
+                  ? with.logins.check(name, password, from.certificate, from.address)
+                  : fail(ec::not_authorized, "log in with Basic authentication, as in: curl -u ACCOUNT:PASSWORD");
   if (user)
     return std::move(*user);
   if (user.error().code == ec::rate_limited)
@@ -101,6 +104,8 @@ void answer_for_account(route_handler answer, const exchange& at) {
     return;
   if (at.request.method == "POST" && answered.error().code != ec::unknown_outcome)
     ++at.shared.counts.messages_refused;
+  if (at.request.method == "POST" || answer == take_hook)
+    at.post(input::client_refused{"HTTP request: " + reason_of(answered.error())});
   if (answer == take_hook) // its sender is a provider, who tells the operator nothing
     log_warning("hook_refused", log_field("account", at.user.config->name),
                 log_field("reason", reason_of(answered.error())));
@@ -114,12 +119,20 @@ bool answer_secret_url(const route_services& with, http_connection& connection, 
   const bool is_hook = path.size() == 3 && path[0] == "hooks";
   if (!is_hook && (path.size() != 4 || path[0] != "callbacks"))
     return false;
-  if ((is_hook || (request.method != "GET" && request.method != "HEAD")) && !has_method(connection, request, "POST"))
-    return true;
   login user{with.accounts.find(path[1]), nullptr};
   user.config = user.handle ? user.handle->config() : nullptr;
-  if (!user.config ||
-      (is_hook ? find_hook(*user.config, path[2]) == nullptr : user.config->settings.callbacks != true)) {
+  if (user.config)
+    user.proof = {user.config->password_hash};
+  const auto* const hook = is_hook && user.config ? find_hook(*user.config, path[2]) : nullptr;
+  if (hook != nullptr && hook->get != true && request.method == "GET") {
+    connection.respond_with_problem(405, {ec::malformed, "this hook takes POST; signet gateway hook --get adds GET"},
+                                    {{"Allow", "POST"}});
+    return true;
+  }
+  const bool is_read = request.method == "GET" || (request.method == "HEAD" && !is_hook);
+  if (!is_read && !has_method(connection, request, "POST"))
+    return true;
+  if (!user.config || (is_hook ? hook == nullptr : user.config->settings.callbacks != true)) {
     refuse_request(
         connection, request,
         {ec::not_found, is_hook ? "there is no such hook; signet gateway hook makes a new URL"
@@ -148,7 +161,7 @@ void answer_request(const route_services& with, http_connection& connection, con
     return refuse_request(connection, request,
                           {ec::not_found, "there is no such path; GET /openapi.json describes them all"});
   const auto user =
-      has_method(connection, request, route->method) ? log_in(with, connection, request, from.address) : std::nullopt;
+      has_method(connection, request, route->method) ? log_in(with, connection, request, from) : std::nullopt;
   if (!user)
     return;
   from.on_login();

@@ -12,6 +12,7 @@ public:
   socket_transport(int socket, std::unique_ptr<stream> over) : socket_{socket}, stream_{std::move(over)} {}
 
   bool handshake();
+  client_certificate certificate() const { return stream_->certificate(); }
   std::size_t read(std::span<std::uint8_t> into, std::chrono::milliseconds timeout) override;
   bool write(bytes_view data) override;
   bool has_ended() override;

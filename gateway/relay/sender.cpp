@@ -14,7 +14,11 @@ send_round message_sender::run(const account_config& account, send_request reque
   round_.not_signed = std::move(request.messages);
   switch (request.what) {
     case send_request::kind::send:
-      run_round(account, [&](client& node) { return send_all(account, node, request.leaves_in_flight); });
+      run_round(account, [&](client& node) {
+        return (request.finds_watchers ? find_watchers(account, node) : status{}).and_then([&] {
+          return send_all(account, node, request.leaves_in_flight);
+        });
+      });
       break;
     case send_request::kind::review:
       run_round(account, [&](client& node) { return review_lanes(account, node); });
@@ -151,6 +155,21 @@ status message_sender::prepare(const account_config& account, client& node) {
     next_announcement_ = client_core::in(std::chrono::hours{1});
   }
   return account.settings.privacy == "off" ? status{} : follow_key_changes(node);
+}
+
+status message_sender::find_watchers(const account_config& account, client& node) {
+  constexpr std::size_t recipients_max = 32;
+  std::set<std::string> recipients;
+  const auto add = [&](const permalink& to) {
+    if (recipients.size() < recipients_max)
+      recipients.insert(to.hex());
+  };
+  std::ranges::for_each(round_.not_signed, add, &submission::to);
+  for (const auto& each : find_lanes(store_.read(), account.id.view()))
+    add(each.recipient);
+  return node.ask_json("readers", {{"watchers", recipients}}).transform([&](const auto& answer) {
+    round_.is_watched = answer.fields.contains("is_watched");
+  });
 }
 
 status message_sender::follow_key_changes(client& node) {

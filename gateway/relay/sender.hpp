@@ -13,6 +13,7 @@ struct send_request {
   kind what = kind::send;
   std::vector<submission> messages{};
   bool leaves_in_flight = false; ///< the round need not wait for the outcomes of these messages
+  bool finds_watchers = false;
 };
 
 struct send_round {
@@ -21,6 +22,7 @@ struct send_round {
   std::optional<error> stalled;       ///< why messages still wait; another round must follow
   bool has_in_flight = false;         ///< another round must follow at once
   bool has_lost_messages = false;     ///< a review could not send all of them yet
+  std::optional<bool> is_watched;     ///< whether a recipient follows presence; the answer to finds_watchers
 };
 
 /// Its functions block. One thread at a time.
@@ -39,6 +41,7 @@ private:
   result<std::size_t> sign_round(const account_config& account, client_core::client& node);
   void unload_idle_lanes();
   status prepare(const account_config& account, client_core::client& node);
+  status find_watchers(const account_config& account, client_core::client& node);
   status follow_key_changes(client_core::client& node);
   status finish_lanes(const account_config& account, client_core::client& node);
   void abandon(const waiting_lane& lane);

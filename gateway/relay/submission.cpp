@@ -4,6 +4,10 @@
 
 namespace signet::gateway {
 
+submission submission_of(const permalink& bot, const actor_request& request) {
+  return {bot, {std::string{actor_request_type}, std::string{actor_request_content_type}, encode(request), {}, 0, {}}};
+}
+
 status complete_message(client_core::unsigned_message& message) {
   if (message.body.size() > payload_bytes_max)
     return fail(ec::too_large, "the payload has " + std::to_string(message.body.size()) + " bytes, and the limit is " +

@@ -2,6 +2,7 @@
 // A message that a client has handed to the gateway, and what became of it.
 
 #include "clients/cpp/lane_signing.hpp"
+#include "messages/entries/actor_request.hpp"
 
 namespace signet::gateway {
 
@@ -14,6 +15,8 @@ struct submission {
   bool holds_file_key = false;       ///< it must not be sent unencrypted
   client_core::deadline queued_at{}; ///< its TTL counts from here
 };
+
+submission submission_of(const permalink& bot, const actor_request& request);
 
 struct send_outcome {
   std::uint64_t submission = 0;

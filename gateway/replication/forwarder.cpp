@@ -117,14 +117,15 @@ void forwarder::forward(const client_ptr& client) {
   to_holder_.insert(link.get());
   link->on_end = [this, ended = link.get()] { to_holder_.erase(ended); };
   link->close_after(greeting_time_max);
-  greet_holder(link, *tls_, gateway_, client->protocol, client->address, [client, link, try_again](bool serves) {
-    if (!serves)
-      return try_again();
-    if (client->has_given_up())
-      return;
-    client->on_forwarded();
-    link->join(client->end);
-  });
+  greet_holder(link, *tls_, gateway_, client->protocol, {client->address, client->end->certificate()},
+               [client, link, try_again](bool serves) {
+                 if (!serves)
+                   return try_again();
+                 if (client->has_given_up())
+                   return;
+                 client->on_forwarded();
+                 link->join(client->end);
+               });
 }
 
 result<std::uint16_t> forwarder::listen_for_standbys(const endpoint& at) {
@@ -136,7 +137,7 @@ result<std::uint16_t> forwarder::listen_for_standbys(const endpoint& at) {
       if (!is_secure)
         return;
       on_known();
-      link->read(forwarding_header_bytes, [this, link](bool is_read) {
+      link->read(1 + forwarded_client_bytes, [this, link](bool is_read) {
         if (is_read)
           take_forwarded(link);
       });
@@ -153,8 +154,7 @@ void forwarder::take_forwarded(const tunnel_end_ptr& link) {
   append_u64(answer, *edited);
   if (protocol == client_protocol::probe)
     return link->write(answer, [link](bool) {});
-  const auto address = as_text(link->input).substr(1);
-  auto inner = server_.accept(protocol, std::string{address.substr(0, address.find('\0'))});
+  auto inner = server_.accept(protocol, decode_forwarded_client(bytes_view{link->input}.subspan(1)));
   if (!inner)
     return log_warning("connection_refused", log_field("reason", reason_of(inner.error())));
   link->write(answer, [link, end = std::make_shared<tunnel_end>(io_, std::move(*inner))](bool) { link->join(end); });

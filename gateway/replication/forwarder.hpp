@@ -18,7 +18,7 @@ public:
   struct server {
     /// What a probe is told. Nothing: this process does not serve.
     std::function<std::optional<std::uint64_t>(client_protocol)> edited;
-    std::function<result<descriptor>(client_protocol, const std::string& address)> accept;
+    std::function<result<descriptor>(client_protocol, const forwarded_client&)> accept;
   };
 
   forwarder(std::shared_ptr<const link_tls> tls, const public_key& gateway) : tls_{std::move(tls)}, gateway_{gateway} {}

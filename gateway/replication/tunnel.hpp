@@ -31,6 +31,7 @@ public:
   /// Copies in both directions, until shortly after one side has ended.
   void join(const std::shared_ptr<tunnel_end>& other);
 
+  client_certificate certificate() const { return stream_->certificate(); }
   /// Whether the other side has closed, even if some of its bytes are unread.
   bool is_abandoned();
 

@@ -14,10 +14,10 @@ struct metrics {
   metric messages_acknowledged{0}, deliveries_too_large{0}, messages_unreadable{0};
   metric login_failures{0}, webhook_failures{0}, account_restarts{0};
   metric messages_set_aside{0}, sessions_overflowed{0}, duplicates_detected{0};
-  metric readers_expired{0}, messages_unwanted{0};
+  metric readers_expired{0}, messages_unwanted{0}, messages_shared{0};
   // Gauges.
   metric accounts_missing{0}, session_queue_bytes{0}, idle_senders{0}, backup_overdue_s{0};
-  metric descriptors_reserved{0}, nodes_known{0}, nodes_usable{0};
+  metric descriptors_reserved{0}, nodes_known{0}, nodes_usable{0}, topic_bytes{0}, accounts_connected{0};
   metric accounts{0}, accounts_stalled{0}, messages_queued{0}, messages_unacknowledged{0}, acknowledgements_queued{0};
 };
 

@@ -4,7 +4,7 @@ namespace signet::gateway {
 
 account::account(const account_environment& environment, account_config_ptr config, account_outputs& outputs)
     : context_{environment, std::move(config), outputs}, outbox_{context_}, inbox_{context_},
-      broker_{context_, outbox_, inbox_}, webhook_{std::make_shared<webhook_delivery>(context_, inbox_)} {
+      broker_{context_, outbox_, inbox_, device_}, webhook_{std::make_shared<webhook_delivery>(context_, inbox_)} {
   webhook_->configure();
   advance();
 }
@@ -15,9 +15,9 @@ void account::handle(account_input what) {
 }
 
 void account::on(input::client_connected& what) {
-  if (what.password_hash == context_.config->password_hash)
+  if (accepts(*context_.config, what.peer->proof))
     return broker_.connect(what.peer, std::move(what.hello));
-  what.peer->refuse(what.hello.version, mqtt::reason_code::not_authorized, "the password of the account has changed");
+  what.peer->refuse(what.hello.version, mqtt::reason_code::not_authorized, reason_for_ending(what.peer->proof));
 }
 
 void account::on(input::feed_opened& what) {
@@ -33,9 +33,7 @@ void account::on(input::messages_acknowledged& what) {
 }
 
 void account::on(input::settings_changed& what) {
-  const auto earlier = std::exchange(context_.config, std::move(what.config));
-  if (earlier->password_hash != context_.config->password_hash)
-    broker_.disconnect_all(mqtt::reason_code::not_authorized, "the password of the account has changed");
+  context_.config = std::move(what.config);
   broker_.follow_settings();
   webhook_->configure();
   inbox_.follow_settings();
@@ -55,6 +53,7 @@ void account::advance() {
     webhook_->advance();
     inbox_.advance();
   } while (broker_.has_work() || context_.has_changes());
+  device_.advance();
   // It comes after the commit, so that the row of a will is never later than its message.
   outbox_.advance();
   context_.commit();

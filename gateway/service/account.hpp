@@ -17,6 +17,7 @@ public:
 
 private:
   void on(input::client_connected& what);
+  void on(input::client_refused& what) { device_.note_refusal(what.reason); }
   void on(input::packets_received& what) { broker_.receive(what.peer, std::move(what.packets), what.credit); }
   void on(input::connection_ended& what) { broker_.disconnect(what.peer, what.code, what.reason); }
   void on(input::key_queried& what) { what.is_known->put(outbox_.knows_key(what.name)); }
@@ -35,6 +36,8 @@ private:
   void on(input::recipient_erased& what) { broker_.erase_recipient(what.who); }
   void on(send_round& what) { outbox_.finish_round(std::move(what)); }
   void on(read_result& what) { inbox_.finish_step(std::move(what)); }
+  void on(presence_shown& what) { device_.finish_presence(what); }
+  void on(input::topics_readable&) { broker_.take_topics(); }
   void on(input::inbox_readable&) { inbox_.note_readable(); }
   void on(input::webhook_answered& what) { webhook_->finish(what.failure); }
   void on(input::commit_finished&) { context_.finish_commit(); }
@@ -46,6 +49,7 @@ private:
   account_context context_;
   send_queue outbox_;
   inbox_window inbox_;
+  device_state device_{context_};
   mqtt_broker broker_;
   std::shared_ptr<webhook_delivery> webhook_;
   deadline next_expiry_check_{};

@@ -57,6 +57,7 @@ void account_directory::follow_file(const std::string& name) {
   known.file_version = version;
   if (known.handle && known.handle->config()->id != (*config)->id)
     stop_serving(known);
+  shared_.topics.configure(*config);
   if (!known.handle) {
     auto& lifetime = lifetimes_.try_emplace((*config)->id, std::make_shared<account_lifetime>()).first->second;
     known.handle = std::make_shared<account_handle>(*config, lifetime);
@@ -77,6 +78,7 @@ void account_directory::stop_serving(entry& known) {
     return;
   const auto config = handle->config();
   handle->set_config(nullptr);
+  shared_.topics.stop_serving(config->id);
   tell_.on_removed(*handle, *config);
   missing_[config->id] = config;
   --shared_.counts.accounts;
@@ -86,6 +88,7 @@ void account_directory::mark_removed(const account_id& id, const std::string& na
   const auto found = entries_.find(name);
   if (found != entries_.end() && found->second.handle && found->second.handle->config()->id == id)
     stop_serving(found->second);
+  shared_.topics.remove(id);
   if (missing_.erase(id) > 0)
     spdlog::info("account_removed{}", log_field("account", name));
   removed_[id] = {name, in(std::chrono::minutes{5})};

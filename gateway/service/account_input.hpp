@@ -14,7 +14,9 @@ namespace input {
 struct client_connected {
   peer_ptr peer;
   mqtt::connect hello;
-  digest password_hash; ///< that its login has matched
+};
+struct client_refused {
+  std::string reason;
 };
 struct packets_received {
   peer_ptr peer;
@@ -86,7 +88,8 @@ struct recipient_erased {
   permalink who;
 };
 
-// The results of account_outputs, besides send_round and read_result.
+// The results of account_outputs, besides send_round, read_result and presence_shown.
+struct topics_readable {};
 struct inbox_readable {};
 struct webhook_answered {
   std::optional<webhook_failure> failure;
@@ -108,6 +111,7 @@ using account_input =
                  input::send_ended, input::reply_delivered, input::feed_opened, input::feed_drained, input::feed_closed,
                  input::messages_acknowledged, input::settings_changed, input::cluster_restored,
                  input::recipient_erased, send_round, read_result, input::inbox_readable, input::webhook_answered,
-                 input::commit_finished, input::timer_fired, input::job_failed>;
+                 input::commit_finished, input::timer_fired, input::job_failed, input::client_refused,
+                 input::topics_readable, presence_shown>;
 
 } // namespace signet::gateway

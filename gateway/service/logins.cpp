@@ -6,14 +6,18 @@ namespace signet::gateway {
 
 bool login::is_valid() const {
   const auto now = handle->config();
-  return now && now->password_hash == config->password_hash;
+  return now && accepts(*now, proof);
 }
 
-result<login> login_checker::check(const std::string& user, std::string_view password, const std::string& address) {
+result<login> login_checker::check(std::string user, std::string_view password, const client_certificate& shown,
+                                   const std::string& address) {
   constexpr unsigned failures_max = 10;
   constexpr std::size_t remembered_max = 100'000;
   constexpr std::chrono::minutes period{1};
 
+  const bool uses_certificate = password.empty() && !shown.serial.empty() && (user.empty() || user == shown.name);
+  if (uses_certificate)
+    user = shown.name;
   login out{accounts_.find(user), nullptr};
   out.config = out.handle ? out.handle->config() : nullptr;
   // An unknown user name is not logged, because it may be a password in the wrong field.
@@ -26,7 +30,9 @@ result<login> login_checker::check(const std::string& user, std::string_view pas
     log_warning("login_rate_limited", subject);
     return fail(ec::rate_limited, "10 logins have failed within a minute; wait for a minute");
   }
-  if (out.config && is_password_of(*out.config, password))
+  if (out.config)
+    out.proof = uses_certificate ? credential{{}, shown.serial} : password_credential(*out.config, password);
+  if (out.config && accepts(*out.config, out.proof))
     return out;
   if (!is_recent && failures_.size() >= remembered_max)
     failures_.clear();
@@ -35,7 +41,15 @@ result<login> login_checker::check(const std::string& user, std::string_view pas
   else
     failures_[subject] = {1, in(period)};
   ++counts_.login_failures;
-  log_warning("login_failed", subject, out.config ? " reason=wrong_password" : " reason=unknown_account");
+  const std::string cause = !out.config        ? "unknown_account"
+                            : uses_certificate ? "revoked_certificate"
+                                               : "wrong_password";
+  log_warning("login_failed", subject, " reason=" + cause + (uses_certificate ? log_field("certificate", user) : ""));
+  if (out.config)
+    out.handle->post(input::client_refused{"login from " + address +
+                                           (uses_certificate ? ": the certificate is revoked" : ": wrong password")});
+  if (uses_certificate)
+    return fail(ec::not_authorized, "the common name of the certificate must be an account that has not revoked it");
   return fail(ec::not_authorized, "the user name must be an account of the gateway, and the password that account's");
 }
 

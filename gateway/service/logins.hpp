@@ -1,5 +1,5 @@
 #pragma once
-// Checks passwords for MQTT and HTTP, and limits and logs the failures.
+// Checks passwords and certificates for MQTT and HTTP, and limits and logs the failures.
 //
 // Failures are counted for each pair of address and account, so that one misconfigured device does not lock out the
 // others behind the same address. All unknown user names of an address share one count.
@@ -10,9 +10,10 @@ namespace signet::gateway {
 
 struct login {
   account_handle_ptr handle;
-  account_config_ptr config; ///< whose password was given
+  account_config_ptr config; ///< at the time of the login
+  credential proof{};
 
-  /// False once the account has been removed or has another password.
+  /// False once the account has been removed, or no longer accepts the proof.
   bool is_valid() const;
 };
 
@@ -22,7 +23,9 @@ public:
   login_checker(account_directory& accounts, metrics& counts) : accounts_{accounts}, counts_{counts} {}
 
   /// Errors: not_authorized, and rate_limited, in which case the password was not looked at.
-  result<login> check(const std::string& user, std::string_view password, const std::string& address);
+  /// Without a password, the certificate names the account.
+  result<login> check(std::string user, std::string_view password, const client_certificate& shown,
+                      const std::string& address);
 
 private:
   struct failures {

@@ -26,6 +26,7 @@ account_environment services::for_accounts() {
   return {system_clock(),
           system_random(),
           *disk,
+          topics,
           names,
           counts,
           is_stopping,

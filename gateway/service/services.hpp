@@ -24,6 +24,7 @@ struct services {
   std::atomic<bool> is_stopping{false}; ///< no new work is taken
   std::stop_source stopped;             ///< nobody waits for the work in progress any longer
   std::unique_ptr<store> disk;
+  topic_exchange topics{*disk, system_clock(), counts};
   peer_names names;
   std::optional<webhook_client> webhooks{std::in_place};
   /// There are more threads than cores, because saving acknowledgements blocks on the disk.

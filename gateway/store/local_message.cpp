@@ -19,6 +19,14 @@ std::size_t size_in_memory(const mqtt::publish& packet) {
   return size;
 }
 
+status check_retained_size(std::size_t other_bytes, const local_message& message) {
+  constexpr std::size_t bytes_max = 32 << 20;
+  if (message.packet.payload.empty() || other_bytes + message.size_bytes() <= bytes_max)
+    return {};
+  return fail(ec::quota,
+              "an account may retain 32 MiB; delete a retained message by retaining an empty one on its topic");
+}
+
 bytes encode_local_message(const local_message& message) {
   auto packet = message.packet;
   packet.id = packet.quality == mqtt::qos::at_most_once ? 0 : 1;

@@ -4,6 +4,17 @@
 #include "messages/envelope/labels.hpp"
 
 namespace signet::gateway {
+namespace {
+
+/// topic_log.hpp describes these rows.
+bool is_retained_topic_row(const storage::read_txn& txn, bytes_view key) {
+  constexpr std::size_t message_key_bytes = account_id::size + sizeof(std::uint64_t);
+  const auto last =
+      key.size() < message_key_bytes ? std::nullopt : txn.last_with_prefix(table::topics, key.first(message_key_bytes));
+  return last && last->key.size() > message_key_bytes;
+}
+
+} // namespace
 
 account_id account_of_row(storage::table_ref where, bytes_view key) {
   const auto offset = where.slot == table::key_expiry.slot ? sizeof(wall_ms) : 0;
@@ -27,12 +38,13 @@ bytes gather_state(const storage::read_txn& txn) {
   // A key without its reply still prevents a second message.
   constexpr std::size_t replies_until_bytes = 256 << 20;
   bytes out;
-  for (const auto& where :
-       {table::keys, table::key_expiry, table::sessions, table::retained, table::readers, table::replies})
+  for (const auto& where : {table::keys, table::key_expiry, table::sessions, table::retained, table::readers,
+                            table::topics, table::replies})
     scan_prefix(txn, where, {}, [&](const storage::row& each) {
       const bool is_packet = where.slot == table::keys.slot &&
                              as_text(each.key).starts_with(as_text(packet_keys_of(account_of_row(where, each.key))));
-      if (is_packet || (where.slot == table::replies.slot && out.size() > replies_until_bytes))
+      const bool is_queued = where.slot == table::topics.slot && !is_retained_topic_row(txn, each.key);
+      if (is_packet || is_queued || (where.slot == table::replies.slot && out.size() > replies_until_bytes))
         return;
       out.push_back(where.slot);
       append_sized(out, each.key);

@@ -29,12 +29,14 @@ inline constexpr storage::table_ref refused{12, "refused", true};      ///< see 
 inline constexpr storage::table_ref accounts{13, "accounts"};          ///< see stored_accounts.hpp
 inline constexpr storage::table_ref readers{14, "readers", true};      ///< see inbox_readers.hpp
 inline constexpr storage::table_ref restores{15, "restores"}; ///< account → the last restore whose losses were resent
+inline constexpr storage::table_ref topics{16, "topics", true};   ///< see topic_log.hpp
+inline constexpr storage::table_ref devices{17, "devices", true}; ///< see device_record.hpp
 } // namespace table
 
-inline constexpr std::array all_tables{table::lanes,    table::taken,      table::keys,       table::key_expiry,
-                                       table::sessions, table::retained,   table::format,     table::replies,
-                                       table::wills,    table::deliveries, table::unreleased, table::acknowledged,
-                                       table::refused,  table::accounts,   table::readers,    table::restores};
+inline constexpr std::array all_tables{
+    table::lanes,   table::taken,    table::keys,    table::key_expiry, table::sessions,   table::retained,
+    table::format,  table::replies,  table::wills,   table::deliveries, table::unreleased, table::acknowledged,
+    table::refused, table::accounts, table::readers, table::restores,   table::topics,     table::devices};
 constexpr bool is_account_table(storage::table_ref which) {
   return which.slot != table::key_expiry.slot && which.slot != table::format.slot;
 }

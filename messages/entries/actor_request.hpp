@@ -15,6 +15,12 @@ inline constexpr std::string_view actor_request_type = "signet.request",
 inline constexpr std::string_view refusal_type = "Refusal", failure_type = "signet.failure";
 /// The header that marks a request as the event of a webhook.
 inline constexpr std::string_view hook_header = "signet-hook";
+/// In which a hook passes on the query of its URL, and the method if that is GET.
+inline constexpr std::string_view query_header = "signet-query", method_header = "signet-method";
+/// In which mail names the file that holds the body of its request. That is the file of the request's message.
+inline constexpr std::string_view body_file_header = "signet-body-file";
+/// The body of such a request. It is not UTF-8, so an SDK that does not know the header refuses it.
+inline constexpr std::string_view body_in_file = "\xFF";
 /// In which mail carries the tracestate of its trace. W3C Trace Context asks that at least this size is passed on.
 inline constexpr std::string_view tracestate_header = "signet-tracestate";
 inline constexpr std::size_t tracestate_bytes_max = 512;

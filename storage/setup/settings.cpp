@@ -70,6 +70,7 @@ std::vector<binding> bind(node_settings& s, std::string& data) {
     {"gateway.http", &s.gateway.http},
     {"gateway.https", &s.gateway.https},
     {"gateway.origins", &s.gateway.origins},
+    {"gateway.client_ca", &s.gateway.client_ca},
     {"gateway.link_port", &s.gateway.link_port, 0, 65'535},
     {"sessions.idle_s", &life.idle_s, 10, 30 * day_s},
     {"sessions.absolute_s", &life.absolute_s, 10, 30 * day_s},
@@ -283,6 +284,8 @@ void check_whole(const node_settings& s, std::vector<std::string>& problems) {
     problems.push_back("listen.mqtts and listen.wss need listen.certificate and listen.key (PEM files)");
   if (!(s.gateway.mqtts + s.gateway.wss + s.gateway.https).empty() && (s.listen.certificate.empty() || s.listen.key.empty()))
     problems.emplace_back("gateway.mqtts, gateway.wss and gateway.https need listen.certificate and listen.key (PEM files)");
+  if ((s.gateway.mqtts + s.gateway.wss + s.gateway.https).empty() && !s.gateway.client_ca.empty())
+    problems.emplace_back("gateway.client_ca needs a listener with TLS; set gateway.mqtts, gateway.wss or gateway.https");
   if (s.listen.mqtt.empty() && s.listen.mqtts.empty() && s.listen.ws.empty() && s.listen.wss.empty())
     problems.push_back("no client listener is configured: set at least one of listen.mqtt, listen.mqtts, listen.ws, listen.wss");
   if (!s.cluster.empty() && !cluster_id::parse(s.cluster))

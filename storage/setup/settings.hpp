@@ -30,6 +30,7 @@ struct listener_settings {
 struct gateway_listeners {
   std::string mqtt, mqtts, ws, wss, http, https;  ///< empty: not listening
   std::vector<std::string> origins;
+  std::string client_ca;                          ///< PEM file; empty: clients have only passwords
   std::int64_t link_port = 0;                     ///< for the gateways of other nodes; 0: that of the node's link + 1000
 
   /// The scheme and the address of each that is set.

@@ -54,7 +54,8 @@ void device::connect() {
     hello.props.add(mqtt::property_id::session_expiry_interval, settings_.is_persistent ? 86'400U : 0U);
     hello.props.add(mqtt::property_id::receive_maximum, receive_maximum_);
   }
-  account->post(input::client_connected{peer_, hello, settings_.account->password_hash});
+  peer_->proof = {settings_.account->password_hash};
+  account->post(input::client_connected{peer_, hello});
 }
 
 void device::lose_connection(bool silently) {

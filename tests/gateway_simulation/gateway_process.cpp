@@ -30,6 +30,7 @@ void hosted_account::start() {
   const account_environment environment{loop_,
                                         system_random(),
                                         process_.disk,
+                                        *process_.topics,
                                         process_.names,
                                         process_.counts,
                                         process_.is_stopping,
@@ -78,8 +79,12 @@ void hosted_account::post_webhook(received_ptr message) {
   post_later(loop_.up_to(loop_.one_in(30) ? 30s : 50ms), input::webhook_answered{failure});
 }
 
-void hosted_account::commit(std::vector<row_change> changes, bool is_awaited) {
-  commit_rows(process_.disk, std::move(changes), is_awaited, [this] { post(input::commit_finished{}); });
+void hosted_account::commit(std::vector<row_change> changes, bool is_awaited, std::function<void()> then) {
+  commit_rows(process_.disk, std::move(changes), is_awaited, [this, then = std::move(then)] {
+    if (then)
+      then();
+    post(input::commit_finished{});
+  });
 }
 
 void hosted_account::wake_at(deadline time) {
@@ -124,7 +129,20 @@ void gateway_process::take_over(const std::string& name, const std::vector<accou
   start_accounts(configs);
 }
 
+void gateway_process::erase_unused_topics() {
+  cluster.loop.after(cluster.loop.up_to(2s), [this, alive = std::weak_ptr{topics}] {
+    if (alive.expired())
+      return;
+    topics->erase_unused();
+    erase_unused_topics();
+  });
+}
+
 void gateway_process::start_accounts(const std::vector<account_config_ptr>& configs) {
+  topics = std::make_shared<topic_exchange>(disk, cluster.loop, counts);
+  for (const auto& each : configs)
+    topics->configure(each);
+  erase_unused_topics();
   for (const auto& each : configs) {
     accounts[each->name] = std::make_shared<hosted_account>(*this, each);
     accounts[each->name]->start();

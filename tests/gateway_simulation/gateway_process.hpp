@@ -39,7 +39,13 @@ private:
   void read(read_request request) override;
   void post_webhook(received_ptr message) override;
   void close_receiver() override { receiver_.reset(); }
-  void commit(std::vector<row_change> changes, bool is_awaited) override;
+  void show_presence(presence_request request) override {
+    post_later(loop_.up_to(50ms), presence_shown{request.is_online, {}});
+  }
+  void commit(std::vector<row_change> changes, bool is_awaited, std::function<void()> then) override;
+  std::function<void()> make_topic_waker() override {
+    return [this] { post(input::topics_readable{}); };
+  }
   void wake_at(deadline time) override;
   void post_later(milliseconds delay, account_input what);
 
@@ -69,10 +75,12 @@ public:
   peer_names names{access.home.owner().directory()};
   metrics counts;
   std::atomic<bool> is_stopping{false};
+  std::shared_ptr<topic_exchange> topics; ///< null until the store is open
   std::map<std::string, std::shared_ptr<hosted_account>> accounts;
 
 private:
   void take_over(const std::string& name, const std::vector<account_config_ptr>& configs);
+  void erase_unused_topics();
   void start_accounts(const std::vector<account_config_ptr>& configs);
 };
 

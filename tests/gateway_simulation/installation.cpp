@@ -30,6 +30,10 @@ installation::installation(model_cluster& cluster) : cluster_{cluster} {
     settings.names = names;
     settings.allow = {"sink", "hook", "erased"};
     settings.ignore = {"local/#"};
+    if (name == "source")
+      settings.publish.push_back("local/#");
+    if (name == "hook")
+      settings.subscribe.push_back("local/#");
     settings.privacy = is_private ? "preferred" : "off";
     settings.webhook_url = name == "hook" ? "https://hook.invalid/" : "";
     accounts_.push_back(check_account(name, settings).value());

@@ -17,7 +17,8 @@ struct message_record {
   bool was_accepted = false;                    ///< by the cluster, at any time
   bool is_processed = false;                    ///< by a reader of its recipient
   bool is_owed_locally = false;                 ///< to the persistent subscriber within its own account
-  unsigned attempts = 0, local_deliveries = 0;
+  bool is_owed_across = false;                  ///< to the persistent subscriber in another account
+  unsigned attempts = 0, local_deliveries = 0, deliveries_across = 0;
   std::set<const void*> owed_to{}; ///< the readers with a persistent session that have not processed it
 };
 

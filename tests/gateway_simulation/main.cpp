@@ -28,8 +28,9 @@ constexpr std::array known_bugs{
     known_bug{"REFUSAL_LOOPS", 1}, // an MQTT 3.1.1 client is disconnected for the same publish for ever
     known_bug{"DEAD_READER_STALLS_OTHERS", 7},
     known_bug{"ANSWER_BEFORE_COMMIT", 4},
-    known_bug{"BATCH_OVERTAKES_SAVE", 1},    // a batch does not name the save that records its keys
-    known_bug{"UNCONFIRMED_SAVE_COUNTS", 1}, // a client is answered before the cluster has the save
+    known_bug{"BATCH_OVERTAKES_SAVE", 1},     // a batch does not name the save that records its keys
+    known_bug{"UNCONFIRMED_SAVE_COUNTS", 1},  // a client is answered before the cluster has the save
+    known_bug{"TOPIC_POSITION_NOT_SAVED", 1}, // an account queues the publishes of others again after a restart
 };
 
 /// Keys, nonces and session tokens follow the seed too.

@@ -83,7 +83,7 @@ void reading_device::process(const mqtt::publish& packet) {
   auto& records = world_.records;
   auto& record = records.of(as_text(packet.payload));
   if (!packet.topic.starts_with("from/")) {
-    ++record.local_deliveries;
+    ++(settings_.account->name == "source" ? record.local_deliveries : record.deliveries_across);
     return;
   }
   record.is_processed = true;

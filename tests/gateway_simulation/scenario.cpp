@@ -5,7 +5,7 @@
 namespace signet::gateway::simulation {
 namespace {
 
-constexpr std::size_t source = 0, sink = 1;
+constexpr std::size_t source = 0, sink = 1, hook = 2;
 
 } // namespace
 
@@ -29,6 +29,9 @@ void scenario::add_clients() {
   local.is_persistent = true;
   local.quality = mqtt::qos::exactly_once;
   add_reader(local, "+/+/reading");
+  local.account = home_.accounts().at(hook);
+  local.client_id = "reader-across";
+  add_reader(local, "local/+/reading");
   // Until the end, most seeds have no reader for commands, which then hold the cursor.
   const std::array<std::string, 4> filters{"#", "from/+/reading", "from/+/reading", "$share/workers/from/+/reading"};
   const auto& filter = filters.at(loop_.below(filters.size()));
@@ -46,6 +49,7 @@ void scenario::send(const std::string& topic, std::size_t count, std::size_t pad
   message_record record{topic, loop_.cluster_time(), ttl_s, true};
   record.is_owed_locally =
       sender < publishers_.size() && readers_.front().is_subscribed() && ttl_s == 0 && topic.ends_with("/reading");
+  record.is_owed_across = topic.starts_with("local/") && readers_.at(1).is_subscribed();
   for (const auto& each : readers_)
     if (topic == "to/sink/reading" && ttl_s == 0 && &each != &readers_.front() && each.is_owed("from/source/reading"))
       record.owed_to.insert(&each);
@@ -213,6 +217,8 @@ std::optional<std::string> scenario::find_unfinished() const {
       return "message " + std::to_string(i) + " gets no answer";
     if (each.is_owed_locally && !each.is_refused && each.local_deliveries == 0 && !records_.has_lost_store)
       return "message " + std::to_string(i) + " does not reach the session in its own account";
+    if (each.is_owed_across && !each.is_refused && each.deliveries_across == 0 && !records_.has_lost_store)
+      return "message " + std::to_string(i) + " does not reach the session in another account";
     if (each.was_accepted && !each.owed_to.empty() && !records_.has_lost_store && !records_.has_restored_cluster)
       return "message " + std::to_string(i) + " does not reach each persistent session";
   }
@@ -244,6 +250,8 @@ void scenario::check_outcomes() const {
             name + " was rolled back, and is neither resent nor reported");
     require(each.local_deliveries <= 1 || !each.is_exactly_once || records_.has_lost_store,
             name + " reaches the session in its own account twice");
+    require(each.deliveries_across <= (each.is_exactly_once ? 1 : each.attempts) || records_.has_lost_store,
+            name + " reaches the session in another account too often");
   }
 }
 

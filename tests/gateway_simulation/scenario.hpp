@@ -62,7 +62,7 @@ private:
   surroundings world_{loop_, records_};
   model_cluster::replicated_state backup_ = cluster_.state;
   std::deque<publishing_device> publishers_;
-  std::deque<reading_device> readers_; // the first one subscribes within the account `source`
+  std::deque<reading_device> readers_; // the first subscribes within the account `source`, the second across accounts
 };
 
 } // namespace signet::gateway::simulation

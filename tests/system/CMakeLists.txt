@@ -108,7 +108,7 @@ signet_system_test(javascript_thin 400 COMMAND "${javascript_tests}" system thin
 set_tests_properties(system_javascript_files system_javascript_thin PROPERTIES FIXTURES_REQUIRED javascript_packages)
 
 # The gateway: unmodified MQTT and HTTP clients.
-foreach(name IN ITEMS access actors clients commands conformance delivery failover firmware fleet http idle in_cluster isolation kills mqtt removals sessions subjects takeover)
+foreach(name IN ITEMS access actors clients commands conformance credentials delivery devices failover firmware fleet hooks http idle in_cluster isolation kills mqtt removals sessions subjects takeover thermostat topics)
   signet_python_test(gateway gateway_${name} 240)
 endforeach()
 set_tests_properties(system_gateway_clients system_gateway_kills system_gateway_removals PROPERTIES FIXTURES_REQUIRED javascript_packages)

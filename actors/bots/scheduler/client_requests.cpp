@@ -77,6 +77,7 @@ public:
         content.headers.emplace(name, *text);
     };
     set_header(subject_header, request->subject);
+    set_header(body_file_header, message.file.is_zero() ? std::nullopt : std::optional{message.file.hex()});
     set_header(tracestate_header, parse_traceparent(request->traceparent) ? request->tracestate : std::nullopt);
     if (const auto callback = parse_callback_token(request->callback)) {
       head.what = mail_head::kind::refusal;
@@ -150,7 +151,7 @@ private:
     const auto subject = subject_id(turn_.user, *request.subject).value();
     turn_.rows.push_back(encode(subject_mark{subject}));
     if (context_.reads.is_erased(subject) || context_.reads.is_being_erased(subject))
-      return fail(ec::banned, "This subject was erased; use another name for new data.");
+      return fail(ec::banned, std::string{erased_subject_sentence});
     person_ = subject;
     return {};
   }

@@ -4,7 +4,9 @@ from __future__ import annotations
 import hashlib
 import json
 import os
+import pathlib
 
+from .cause import Cause
 from .errors import Error, Refused
 from .execution import Execution
 from .messages import reply
@@ -39,7 +41,18 @@ def file_name(execution: Execution) -> str:
 
 def fetch_file(execution: Execution) -> str:
     file_name(execution)
-    file = execution.cause.message["file"]
+    return _borrow(execution, execution.cause.message["file"])
+
+
+def cause_with_body(execution: Execution) -> Cause:
+    """A large body of a hook's request comes as a file."""
+    cause = execution.cause
+    if cause.body_file:
+        cause.take_body(pathlib.Path(_borrow(execution, cause.body_file)).read_bytes())
+    return cause
+
+
+def _borrow(execution: Execution, file: str) -> str:
     if not os.path.exists(path := _path_of(execution, file)):
         execution.turn.ask_node(http={"name": "", "key": "", "url": FILE_URL + file})
     return path

@@ -5,7 +5,7 @@ import json
 from typing import Any
 
 from .errors import Refused
-from .protocol import Json, read_bytes, read_text
+from .protocol import Json, read_bytes, read_text, write_bytes
 
 
 class Cause:
@@ -17,10 +17,16 @@ class Cause:
         self.actor: Any = request.get("actor")
         self.user: Any = (self.mail or {}).get("about") if self.actor or "query" in request else request["user"]
         self.is_call = bool(self.mail) and self.mail["kind"] == "call"
+        self.body_file: str = (self.mail or {}).get("headers", {}).get("signet-body-file", "")
 
     def take_message(self, request: Json) -> None:
         """The answer of the person replaces the cause."""
         self.message, self.timer, self.sealed = request["message"], None, None
+
+    def take_body(self, content: bytes) -> None:
+        """The contents of the body's file replace the body of the mail."""
+        rest = {name: value for name, value in self.mail.items() if name not in ("text", "base64")}
+        self.mail, self.body_file = {**rest, **write_bytes(content, "text")}, ""
 
     def body(self) -> bytes:
         return read_bytes(self.message or self.timer or self.mail or {}, "text")

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import random
+import urllib.parse
 from typing import Any, Callable, Iterable, NoReturn
 
 from . import attachments, limits, messages, outside, timers
@@ -94,12 +95,12 @@ class Context:
 
     @property
     def body(self) -> bytes:
-        return self._execution.cause.body()
+        return attachments.cause_with_body(self._execution).body()
 
     @property
     def text(self) -> str:
         """The text of the message or mail, or the payload of the timer. Bytes that are not UTF-8 are refused."""
-        return self._execution.cause.text()
+        return attachments.cause_with_body(self._execution).text()
 
     def object(self, permalink: str | None = None) -> Any:
         """The message as JSON. A message that is not JSON is refused.
@@ -107,11 +108,17 @@ class Context:
         With a permalink: the latest version of that object which the bot has, as {"object", "number", "link", "type",
         "text"}. The number is 0 if there is none.
         """
-        return attachments.read_object(self._execution, permalink) if permalink else self._execution.cause.object()
+        if permalink:
+            return attachments.read_object(self._execution, permalink)
+        return attachments.cause_with_body(self._execution).object()
 
     def header(self, name: str) -> str:
-        """An HTTP header that a hook has passed on with the request, or else an empty text."""
+        """An HTTP header that a hook has passed on with the request, the "topic" of a route, or else an empty text."""
         return (self.mail or {}).get("headers", {}).get(name.lower(), "")
+
+    def parameter(self, name: str) -> str:
+        """A parameter of the URL with which a hook was called, or else an empty text."""
+        return dict(urllib.parse.parse_qsl(self.header("signet-query"))).get(name, "")
 
     def config(self, name: str, usual: Any = None) -> Any:
         """What `signet bot config` has set."""
@@ -172,6 +179,10 @@ class Context:
     def send_to_many(self, people: Iterable[str], what: Any, type: str = "text") -> None:
         """One message, stored once, into the inboxes of all: a text, or with a `type` any JSON value."""
         messages.send_to_many(self._execution, people, what, type)
+
+    def publish(self, topic: str, body: str | bytes, retain: bool = False) -> None:
+        """Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`."""
+        messages.publish(self._execution, topic, body, retain)
 
     def send_version(self, to: str, after: Json, text: str | bytes, **more: Any) -> Json:
         """Sends the version that follows `after`. Several people may receive the same one."""

@@ -21,7 +21,7 @@ def reply(execution: Execution, text: str | bytes, fields: Json) -> None:
         if not fields["to"]:
             if cause.mail and not cause.mail.get("personal", True):  # its person was erased
                 return
-            raise Error("no person is behind this turn of an actor")
+            raise Error("no person is behind this turn of an actor, so c.reply has no recipient; use c.send")
     if fields.get("to", cause.user) == cause.user:
         if cause.message and "message" not in turn.request:  # after a wait, the node no longer knows the message
             fields = {"reply_to": cause.message["link"], "thread": cause.message.get("thread", ""), **fields}
@@ -41,6 +41,16 @@ def send_to_many(execution: Execution, people: Iterable[str], what: Any, type: s
         body = {"text": dump_json(what), "content_type": "application/json"}
     if audience := sorted(people):
         execution.turn.outputs.send({"audience": audience, "type": type, **body})
+
+
+def publish(execution: Execution, topic: str, body: str | bytes, retain: bool) -> None:
+    if not topic or topic.startswith("$") or "+" in topic or "#" in topic or not topic.isprintable():
+        raise Error("c.publish needs a topic without +, # and control characters that does not begin with $")
+    if not isinstance(body, (str, bytes)):
+        raise Error("c.publish takes a text or bytes; for JSON, use json.dumps")
+    head = dump_json({"topic": topic, "retain": bool(retain)}).encode() + b"\n"
+    content = write_bytes(head + (body.encode() if isinstance(body, str) else body), "text")
+    execution.turn.outputs.send({"to": execution.read_setting("topics", None), "type": "signet.publish", **content})
 
 
 def mail_address(execution: Execution, kind: str, key: Any) -> Json:

@@ -157,8 +157,10 @@ public:
   typename T::Reader object() {
     return received(type_of<T>()).template read<T>();
   }
-  /// An HTTP header that a hook has passed on with the request, or else an empty text.
+  /// An HTTP header that a hook has passed on with the request, the "topic" of a route, or else an empty text.
   std::string header(std::string_view name) const;
+  /// A parameter of the URL with which a hook was called, or else an empty text.
+  std::string parameter(std::string_view name) const;
   /// The timer that is due; throws error if there is none.
   const timer_fired& timer() const;
   /// The seal that is there; throws error if there is none.
@@ -189,6 +191,8 @@ public:
     send(to, value, type_of<T>());
   }
   void send(outgoing message);
+  /// Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`.
+  void publish(std::string_view topic, std::string_view body, bool retain = false);
   /// One message, stored once, into the inboxes of all these people.
   void send_to_many(std::vector<permalink> people, const parcel& what);
 

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { lendFile, readObject, sendFile, sendVersion, type ObjectVersion } from './attachments.js'
 import { readContent, splitOnce, textOrBytes, writeContent, type Body } from './bytes.js'
 import { createCallback } from './callbacks.js'
@@ -8,7 +9,15 @@ import type { Execution } from './execution.js'
 import { decodeKey, type Key } from './keys.js'
 import { LIMITS, checkLimit } from './limits.js'
 import { Member } from './member.js'
-import { addressMail, composeMail, composeMessage, composeObject, reply, sendMessage } from './messages.js'
+import {
+  addressMail,
+  composeMail,
+  composeMessage,
+  composeObject,
+  composePublish,
+  reply,
+  sendMessage
+} from './messages.js'
 import type { MailOptions, MessageOptions } from './messages.js'
 import { checkOptions } from './options.js'
 import { effect, query, requestAll, requestFirst } from './outside.js'
@@ -93,6 +102,8 @@ export class Context<State = unknown> {
 
   /** The body of the message or the mail, or the payload of the timer. */
   get body(): Buffer {
+    const file = this.header('signet-body-file')
+    if (file) return readFileSync(lendFile(this.#execution, file))
     return readContent(this.message ?? this.timer ?? this.mail ?? {})
   }
 
@@ -116,9 +127,14 @@ export class Context<State = unknown> {
     }
   }
 
-  /** An HTTP header that a hook has passed on with the request, or else an empty text. */
+  /** An HTTP header that a hook has passed on with the request, the "topic" of a route, or else an empty text. */
   header(name: string): string {
     return Object.entries(this.mail?.headers ?? {}).find(([each]) => each === name.toLowerCase())?.[1] ?? ''
+  }
+
+  /** A parameter of the URL with which a hook was called, or else an empty text. */
+  parameter(name: string): string {
+    return new URLSearchParams(this.header('signet-query')).get(name) ?? ''
   }
 
   // State and other inputs
@@ -180,6 +196,13 @@ export class Context<State = unknown> {
     const message = type === 'text' ? writeContent(what as Body) : composeObject(type, what)
     const audience = [...new Set(people)].sort()
     if (audience.length > 0) this.#execution.changes.addMessage({ audience, ...message })
+  }
+
+  /** Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`. */
+  publish(topic: string, body: Body, options: { retain?: boolean } = {}): void {
+    checkOptions(options, ['retain'], 'c.publish')
+    const message = composePublish(topic, body, options.retain === true)
+    this.#execution.changes.addMessage({ ...message, to: this.config('topics') })
   }
 
   /** Sends the version of an object that follows `after`. Several people may receive the same version. */

@@ -1,5 +1,5 @@
 // Outgoing messages to people, and mail to actors.
-import { writeContent, type Body } from './bytes.js'
+import { readContent, writeContent, type Body } from './bytes.js'
 import { BotError } from './errors.js'
 import type { Execution } from './execution.js'
 import { encodeStoredKey, splitKind, type Key } from './keys.js'
@@ -32,12 +32,23 @@ export function composeObject(type: string, value: unknown, options: MessageOpti
   return composeMessage(toJson(value, 'a message'), { ...options, type, contentType: 'application/json' })
 }
 
+export function composePublish(topic: string, body: Body, retain: boolean): Outgoing {
+  if (!/^(?!\$)[^+#\p{Cc}]+$/u.test(topic))
+    throw new BotError('c.publish needs a topic without +, # and control characters that does not begin with $')
+  const head = Buffer.from(`${JSON.stringify({ topic, retain })}\n`)
+  return { type: 'signet.publish', ...writeContent(Buffer.concat([head, readContent(writeContent(body))])) }
+}
+
 export function sendMessage(execution: Execution, to: string | undefined, message: Outgoing): void {
   const { changes, cause, person } = execution
   if (!to) {
     const isPersonErased = cause.mail?.personal === false && !person
     if (isPersonErased) return
-    throw new BotError(person ? 'a message to nobody' : 'no person is behind this turn of an actor')
+    throw new BotError(
+      person
+        ? 'a message to nobody'
+        : 'no person is behind this turn of an actor, so c.reply has no recipient; use c.send'
+    )
   }
   const thread = message.thread ?? (to === person ? cause.message?.thread : undefined)
   const link = message.reply_to ?? (to === person ? originOf(execution) : undefined)

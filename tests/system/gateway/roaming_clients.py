@@ -72,9 +72,12 @@ class RoamingMqtt(RoamingClient):
         end = time.monotonic() + self.pause_s
         self.work_until(lambda: time.monotonic() > end)
 
+    def topic(self):
+        return f"to/{self.recipient}"
+
     def send(self, number):
         self.completed.clear()
-        self.client.publish(f"to/{self.recipient}", str(number), 2)
+        self.client.publish(self.topic(), str(number), 2)
         self.work_until(lambda: self.completed)
 
     def run(self):

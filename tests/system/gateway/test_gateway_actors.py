@@ -41,12 +41,14 @@ class Actors(GatewayTest):
         return self.client.request("GET", f"/v1/queries/desk/job/{key}/state").json
 
     def test_every_described_operation_works(self):
-        (hook,) = self.gateway.command("gateway", "hook", self.client.account.name, "all", "--to", "desk/job/any")
+        (hook,) = self.gateway.command(
+            "gateway", "hook", self.client.account.name, "all", "--to", "desk/job/any", "--get"
+        )
         callback = self.ask("all", "callback 3600000")
         self.assertEqual(self.state("all"), 1)
         for method in "GET", "POST":
             self.client.request(method, callback)
-        self.assertIn(self.client.request("POST", hook["path"], b"hi", status=None).status, (200, 202))
+            self.assertIn(self.client.request(method, hook["path"], b"hi", status=None).status, (200, 202))
         waiting = self.start("described", "waiting")
         self.client.request("POST", waiting + "/cancel", status=202)
         self.client.request("GET", waiting, status=None)

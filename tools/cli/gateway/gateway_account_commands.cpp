@@ -23,6 +23,7 @@ struct account_command_flags {
   std::string name, invitation, csv, passwords;
   account_flags account;
   tls_trust trust;
+  bool keeps_old_password = false;
 };
 
 /// Prints the outcome of a command with the secrets that it has created, which no command shows again.
@@ -85,7 +86,7 @@ status add_account(const account_command_flags& flags, const common_flags& commo
       .and_then([&] { return owner->where.set_alias(flags.name, who->who()); })
       .and_then([&] { return save_checked_account(*editor, flags.name, *settings); })
       .and_then([&] {
-        if (settings->allow.empty())
+        if (settings->allow.empty() && settings->publish.empty() && settings->subscribe.empty())
           print_warning(flags.name + " can only receive; to let it send, run: signet gateway set " + flags.name +
                         " --allow WHO");
         return print_account_change(
@@ -133,9 +134,19 @@ status replace_account_password(const account_command_flags& flags, const common
   if (!before)
     return std::unexpected(before.error());
   auto settings = (*before)->settings;
+  const auto ending = "signet gateway set " + flags.name + " --clear old-password";
+  if (flags.keeps_old_password && settings.old_password_hash)
+    return fail(ec::configuration, flags.name +
+                                       " already has two passwords, and a third would lock out the clients "
+                                       "with the oldest; first end that rotation with: " +
+                                       ending);
+  settings.old_password_hash = flags.keeps_old_password ? std::optional{settings.password_hash} : std::nullopt;
+  const auto heading = flags.keeps_old_password
+                           ? "added a password to " + flags.name + "; the old one works until you run: " + ending
+                           : "replaced the password of " + flags.name;
   const nlohmann::json outcome{{"name", flags.name}, {"password", gateway::set_new_password(settings)}};
   return save_checked_account(*editor, flags.name, settings).and_then([&] {
-    return print_account_change(outcome, "replaced the password of " + flags.name, common);
+    return print_account_change(outcome, heading, common);
   });
 }
 
@@ -168,6 +179,15 @@ status remove_account(const account_command_flags& flags, const common_flags& co
   });
 }
 
+/// As their options take them.
+std::map<std::string, std::vector<std::string>> describe_rules(const account_settings& of) {
+  std::map<std::string, std::vector<std::string>> out{
+      {"publish", of.publish}, {"subscribe", of.subscribe}, {"publisher", of.publishers}, {"revoke", of.revoked}};
+  for (const auto& each : of.routes)
+    out["route"].push_back(each.filter + "=" + each.peer + "/" + each.actor + ":" + each.type);
+  return out;
+}
+
 /// The URL of a webhook is left out, because it often contains a token.
 void print_account(const gateway::account_config& account, const common_flags& common) {
   const auto& settings = account.settings;
@@ -184,12 +204,20 @@ void print_account(const gateway::account_config& account, const common_flags& c
     write_json(out["receive"], settings.receive);
     if (settings.callbacks == true)
       out["callbacks"] = true;
-    for (const auto& each : settings.hooks)
-      out["hooks"].push_back({{"name", each.name},
-                              {"bot", each.bot},
-                              {"actor", each.actor},
-                              {"type", each.type},
-                              {"headers", each.headers}});
+    if (settings.old_password_hash)
+      out["old_password"] = true;
+    for (const auto& [name, values] : describe_rules(settings))
+      for (const auto& each : values)
+        out[name].push_back(each);
+    for (const auto& each : settings.hooks) {
+      auto& hook = out["hooks"].emplace_back(nlohmann::json{{"name", each.name},
+                                                            {"bot", each.bot},
+                                                            {"actor", each.actor},
+                                                            {"type", each.type},
+                                                            {"headers", each.headers}});
+      if (each.get == true)
+        hook["get"] = true;
+    }
     print(out);
     return;
   }
@@ -202,6 +230,11 @@ void print_account(const gateway::account_config& account, const common_flags& c
     std::cout << "  receive " << each.peer << "=" << harmless(each.filter) << "\n";
   for (const auto& each : settings.ignore)
     std::cout << "  ignore " << harmless(each) << "\n";
+  for (const auto& [name, values] : describe_rules(settings))
+    for (const auto& each : values)
+      std::cout << "  " << name << " " << harmless(each) << "\n";
+  if (settings.old_password_hash)
+    std::cout << "  old-password\n";
   if (settings.max_delivery_bytes != 0)
     std::cout << "  max-delivery " << settings.max_delivery_bytes << "\n";
   if (!settings.webhook_url.empty())
@@ -209,7 +242,8 @@ void print_account(const gateway::account_config& account, const common_flags& c
   if (settings.callbacks == true)
     std::cout << "  callbacks\n";
   for (const auto& each : settings.hooks)
-    std::cout << "  hook " << harmless(each.name + ": " + each.type + " to " + each.actor) << "\n";
+    std::cout << "  hook " << harmless(each.name + ": " + each.type + " to " + each.actor)
+              << (each.get == true ? ", also GET\n" : "\n");
 }
 
 int list_accounts(const common_flags& common) {
@@ -280,7 +314,7 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call) {
                               "and a local gateway needs a node only for --privacy",
                               "signet gateway set sensor1 --clear send --send 'tele/#=bob'", set_account);
   add_account_options(*changed, flags->account);
-  add_clear_option(*changed, flags->account);
+  add_change_options(*changed, flags->account);
   add_network(*changed, call, flags->trust);
 
   auto* listed = parent.add_subcommand("list", "List the accounts and their settings, without secrets");
@@ -289,10 +323,12 @@ void add_gateway_account_commands(CLI::App& parent, invocation& call) {
   example(*listed, "signet gateway list");
   listed->callback([&call] { call.code = list_accounts(call.flags); });
 
-  add_home(*add_command("password",
-                        "Replace the password of an account, print it once, and close the account's connections",
-                        "signet gateway password sensor1", replace_account_password),
-           call);
+  auto* rotated =
+      add_command("password", "Replace the password of an account, print it once, and close the account's connections",
+                  "signet gateway password sensor1", replace_account_password);
+  rotated->add_flag("--keep-old", flags->keeps_old_password,
+                    "Keep the present password and its connections until signet gateway set --clear old-password");
+  add_home(*rotated, call);
   add_home(*add_command("remove", "Remove an account and close its connections; its identity and inbox remain",
                         "signet gateway remove sensor1", remove_account),
            call);

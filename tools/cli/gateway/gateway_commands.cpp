@@ -71,6 +71,7 @@ void add_gateway_commands(CLI::App& app, invocation& call) {
   add_gateway_hook_command(*parent, call);
   add_gateway_run_command(*parent, call);
   add_gateway_backup_commands(*parent, call);
+  add_gateway_devices_command(*parent, call);
   add_gateway_inspection_commands(*parent, call);
   for (auto* each : parent->get_subcommands({}))
     if (each->get_name() != "run")

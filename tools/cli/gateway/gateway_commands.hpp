@@ -7,6 +7,7 @@
 namespace signet::cli {
 
 void add_gateway_account_commands(CLI::App& parent, invocation& call); // add, set, list, password, remove
+void add_gateway_devices_command(CLI::App& parent, invocation& call);
 void add_gateway_inspection_commands(CLI::App& parent, invocation& call);
 void add_gateway_backup_commands(CLI::App& parent, invocation& call); // backup, restore
 void add_gateway_hook_command(CLI::App& parent, invocation& call);

@@ -15,7 +15,7 @@ namespace {
 struct hook_flags {
   std::string account, name, to, type = "text";
   std::vector<std::string> headers;
-  bool removes = false;
+  bool removes = false, takes_get = false;
 };
 
 result<gateway::hook_settings> draft_hook(const hook_flags& flags, const account_editor& editor,
@@ -26,7 +26,11 @@ result<gateway::hook_settings> draft_hook(const hook_flags& flags, const account
     return fail(ec::configuration, "name the actor with --to BOT/KIND/KEY, such as shop/payments/stripe");
   const auto slash = flags.to.find('/');
   gateway::hook_settings out{.name = flags.name, .actor = flags.to.substr(slash + 1), .type = flags.type};
+  if (flags.takes_get)
+    out.get = true;
   actor_request sample{{encoded_key(out.actor), out.type}};
+  for (const auto name : {hook_header, query_header, method_header})
+    sample.headers.try_emplace(std::string{name});
   for (const auto& each : flags.headers) {
     if (each.empty() || !std::ranges::all_of(each, [](unsigned char c) {
           return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
@@ -107,6 +111,7 @@ void add_gateway_hook_command(CLI::App& parent, invocation& call) {
   command->add_option("--header", flags->headers, "Pass this header to the handler; may be repeated")
       ->allow_extra_args(false)
       ->option_text("NAME");
+  command->add_flag("--get", flags->takes_get, "Also take GET, with which some providers verify the URL");
   command->add_flag("--remove", flags->removes, "Remove the hook; its URL stops working")->excludes(to);
   add_home(*command, call);
   add_json(*command, call);

@@ -15,6 +15,12 @@ const std::map<std::string, void (*)(account_settings&)>& clearable_settings() {
       {"send", [](account_settings& of) { of.send.clear(); }},
       {"receive", [](account_settings& of) { of.receive.clear(); }},
       {"ignore", [](account_settings& of) { of.ignore.clear(); }},
+      {"publish", [](account_settings& of) { of.publish.clear(); }},
+      {"subscribe", [](account_settings& of) { of.subscribe.clear(); }},
+      {"route", [](account_settings& of) { of.routes.clear(); }},
+      {"publisher", [](account_settings& of) { of.publishers.clear(); }},
+      {"old-password", [](account_settings& of) { of.old_password_hash.reset(); }},
+      {"revoke", [](account_settings& of) { of.revoked.clear(); }},
       {"at-most-once", [](account_settings& of) { of.at_most_once = false; }},
       {"callbacks", [](account_settings& of) { of.callbacks.reset(); }},
       {"max-delivery", [](account_settings& of) { of.max_delivery_bytes = 0; }},
@@ -50,7 +56,8 @@ status pin_peer_name(const std::string& peer, const known_names& owner, account_
 
 void drop_unused_names(account_settings& of) {
   std::erase_if(of.names, [&](const auto& each) {
-    return std::ranges::count(of.allow, each.first) == 0 &&
+    return std::ranges::count(of.allow, each.first) == 0 && !std::ranges::contains(of.publishers, each.first) &&
+           !std::ranges::contains(of.routes, each.first, &gateway::actor_route::peer) &&
            std::ranges::count(of.send, each.first, &topic_mapping::peer) == 0 &&
            std::ranges::count(of.receive, each.first, &topic_mapping::peer) == 0;
   });
@@ -88,6 +95,55 @@ void add_receive_mapping(const topic_mapping& mapping, account_settings& to) {
   };
   if (std::ranges::none_of(to.receive, is_same))
     to.receive.push_back(mapping);
+}
+
+result<gateway::actor_route> parse_actor_route(const std::string& text) {
+  const auto equals = text.rfind('='), slash = text.find('/', equals), colon = text.find(':', slash);
+  if (equals == 0 || slash == std::string::npos || colon + 1 == text.size())
+    return fail(ec::configuration, "--route takes FILTER=BOT/KIND/KEY:TYPE, such as "
+                                   "'plant/+/temp=monitor/sensor/{2}:Reading', not \"" +
+                                       text + "\"");
+  return gateway::actor_route{.filter = text.substr(0, equals),
+                              .peer = text.substr(equals + 1, slash - equals - 1),
+                              .actor = text.substr(slash + 1, colon - slash - 1),
+                              .type = colon == std::string::npos ? "text" : text.substr(colon + 1)};
+}
+
+status add_actor_route(const gateway::actor_route& route, account_settings& to) {
+  const auto known = std::ranges::find(to.routes, route.filter, &gateway::actor_route::filter);
+  if (known == to.routes.end())
+    to.routes.push_back(route);
+  else if (*known != route)
+    return fail(ec::configuration, "\"" + route.filter +
+                                       "\" already has a route, and a topic has one recipient; to "
+                                       "replace the routes of an account, run signet gateway set with --clear route");
+  return {};
+}
+
+status apply_bot_flags(const account_flags& flags, const known_names& owner, account_settings& to) {
+  for (const auto& each : flags.routes) {
+    const auto added = parse_actor_route(each).and_then([&](const gateway::actor_route& route) {
+      return pin_peer_name(route.peer, owner, to).and_then([&] { return add_actor_route(route, to); });
+    });
+    if (!added)
+      return added;
+  }
+  for (const auto& each : flags.publishers)
+    if (auto pinned = pin_peer_name(each, owner, to); !pinned)
+      return pinned;
+  add_missing_values(flags.publishers, to.publishers);
+  return {};
+}
+
+status revoke_certificates(const std::vector<std::string>& serials, account_settings& of) {
+  for (const auto& each : serials) {
+    const auto serial = gateway::parse_serial_number(each);
+    if (!serial)
+      return fail(ec::configuration, "--revoke takes a serial number in hexadecimal, as signet gateway devices or "
+                                     "openssl x509 -noout -serial -in FILE prints it");
+    add_missing_values({*serial}, of.revoked);
+  }
+  return {};
 }
 
 status apply_peer_flags(const account_flags& flags, const known_names& owner, account_settings& to) {
@@ -150,6 +206,15 @@ void add_account_options(CLI::App& command, account_flags& into) {
   add_repeatable_option(command, "--ignore", into.ignore, "FILTER",
                         "Acknowledge and count what is published on these topics, but do not send it. A from/ filter "
                         "discards received messages");
+  add_repeatable_option(command, "--publish", into.publish, "FILTER",
+                        "Share what is published on these topics with other accounts; {name} is the account's name");
+  add_repeatable_option(command, "--subscribe", into.subscribe, "FILTER",
+                        "Let the account get what other accounts share on these topics; {name} is its name");
+  add_repeatable_option(
+      command, "--route", into.routes, "FILTER=ACTOR",
+      "Send what is published on these topics to BOT/KIND/KEY:TYPE; {2} in KEY is the topic's second level");
+  add_repeatable_option(command, "--publisher", into.publishers, "BOT",
+                        "Let this bot publish as the account, with c.publish");
   command.add_option("--preset", into.preset, "Settings for common firmware: tasmota, esphome or zigbee2mqtt")
       ->check(CLI::IsMember(gateway::preset_names()))
       ->option_text("FIRMWARE");
@@ -176,9 +241,12 @@ void add_account_options(CLI::App& command, account_flags& into) {
                         "Private address to which the host name of the webhook may resolve");
 }
 
-void add_clear_option(CLI::App& command, account_flags& into) {
+void add_change_options(CLI::App& command, account_flags& into) {
+  add_repeatable_option(command, "--revoke", into.revoked, "SERIAL",
+                        "Refuse the client certificate with this serial number, and close its connections");
   add_repeatable_option(command, "--clear", into.clear, "SETTING",
-                        "First reset allow, send, receive, ignore, webhook, callbacks or max-delivery")
+                        "First reset allow, send, receive, ignore, publish, subscribe, route, publisher, webhook, "
+                        "callbacks, max-delivery, old-password or revoke")
       ->check(CLI::IsMember(clearable_settings()));
 }
 
@@ -189,15 +257,19 @@ result<account_settings> apply_account_flags(const account_flags& flags, const k
   if (!flags.preset.empty())
     gateway::apply_preset(flags.preset, to);
   add_missing_values(flags.ignore, to.ignore);
+  add_missing_values(flags.publish, to.publish);
+  add_missing_values(flags.subscribe, to.subscribe);
   if (!flags.privacy.empty())
     to.privacy = flags.privacy;
   to.at_most_once = (to.at_most_once && !flags.declines_at_most_once) || flags.at_most_once;
   if (flags.callbacks)
     to.callbacks = true;
   to.max_delivery_bytes = flags.max_delivery_bytes.value_or(to.max_delivery_bytes);
-  return apply_peer_flags(flags, owner, to).and_then([&] { return apply_webhook_flags(flags, to); }).transform([&] {
-    return to;
-  });
+  return apply_bot_flags(flags, owner, to)
+      .and_then([&] { return apply_peer_flags(flags, owner, to); })
+      .and_then([&] { return revoke_certificates(flags.revoked, to); })
+      .and_then([&] { return apply_webhook_flags(flags, to); })
+      .transform([&] { return to; });
 }
 
 } // namespace signet::cli

@@ -9,6 +9,7 @@ namespace signet::cli {
 /// An empty member was not given.
 struct account_flags {
   std::vector<std::string> allow, send, receive, ignore, webhook_addresses, clear;
+  std::vector<std::string> publish, subscribe, routes, publishers, revoked;
   std::string preset, privacy, webhook;
   bool at_most_once = false, callbacks = false;
   bool declines_at_most_once = false; ///< a cell of a device file says no, which overrides a preset
@@ -25,7 +26,8 @@ struct known_names {
 };
 
 void add_account_options(CLI::App& command, account_flags& into);
-void add_clear_option(CLI::App& command, account_flags& into);
+/// Those that only change an existing account.
+void add_change_options(CLI::App& command, account_flags& into);
 
 /// The names that the flags mention are resolved in `owner`. All other names keep their meaning.
 result<gateway::account_settings> apply_account_flags(const account_flags& flags, const known_names& owner,

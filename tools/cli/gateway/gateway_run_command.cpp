@@ -20,7 +20,8 @@ namespace signet::cli {
 namespace {
 
 struct gateway_run_flags {
-  std::string mqtt, mqtts, ws, wss, http, https, certificate, key, log_level = "info", log_format = "text";
+  std::string mqtt, mqtts, ws, wss, http, https, certificate, key, client_authority, log_level = "info",
+                                                                                     log_format = "text";
   std::vector<std::string> origins;
   tls_trust trust;
   std::string backup, backup_passphrase_file;
@@ -58,7 +59,7 @@ result<gateway::gateway_settings> gateway_settings_from(const gateway_run_flags&
   const bool has_tls = !flags.mqtts.empty() || !flags.wss.empty() || !flags.https.empty();
   if (has_tls && (flags.certificate.empty() || flags.key.empty()))
     return fail(ec::configuration, "--mqtts, --wss and --https need a certificate; add --certificate FILE --key FILE");
-  if (!has_tls && (!flags.certificate.empty() || !flags.key.empty()))
+  if (!has_tls && (!flags.certificate.empty() || !flags.key.empty() || !flags.client_authority.empty()))
     return fail(ec::configuration, "no listener uses the certificate; add --mqtts, --wss or --https");
   const bool has_listener = has_tls || !flags.mqtt.empty() || !flags.ws.empty() || !flags.http.empty();
   const auto backup = backup_plan_from(flags);
@@ -74,6 +75,7 @@ result<gateway::gateway_settings> gateway_settings_from(const gateway_run_flags&
                                      .https = flags.https,
                                      .certificate = flags.certificate,
                                      .key = flags.key,
+                                     .client_authority = flags.client_authority,
                                      .origins = flags.origins,
                                      .backup = *backup};
   });
@@ -174,6 +176,10 @@ void add_gateway_run_command(CLI::App& parent, invocation& call) {
       ->add_option("--certificate", flags->certificate, "PEM certificate chain of the TLS listeners; SIGHUP reloads it")
       ->option_text("FILE");
   command->add_option("--key", flags->key, "PEM private key of that certificate")->option_text("FILE");
+  command
+      ->add_option("--client-ca", flags->client_authority,
+                   "PEM file of the authority whose client certificates name accounts; SIGHUP reloads it")
+      ->option_text("FILE");
   command->add_option("--origin", flags->origins, "Origin of web pages that may open a WebSocket; may be repeated")
       ->check(not_empty())
       ->option_text("ORIGIN");

@@ -1,0 +1,252 @@
+"""Topics across the accounts of a gateway, and the same script of stock clients against mosquitto."""
+
+import itertools
+import queue
+import socket
+import subprocess
+import unittest
+import uuid
+
+import paho.mqtt.client as paho
+from tests.system.gateway.front_door import FrontDoor
+from tests.system.gateway.gateway_fixture import Account
+from tests.system.gateway.mqtt_device import V311, MqttTest
+from tests.system.gateway.stock_clients import MOSQUITTO
+from tests.system.client.signet_client import mqtt
+from tests.system.support.forensics import count_marks
+from tests.system.support.processes import Server, free_ports, wait_for
+
+
+class Topics(MqttTest):
+    def setUp(self):
+        self.site = uuid.uuid4().hex[:8]
+        self.all = f"{self.site}/#"
+        self.meter = self.add_account("--publish", self.site + "/{name}/#", "--ignore", "#")
+        self.topic = f"{self.site}/{self.meter.name}/temp"
+        self.dash = self.add_account("--subscribe", self.all, "--ignore", "end", allow=None)
+
+    def change(self, account, *options):
+        self.gateway.command("gateway", "set", account.name, *options)
+        self.connect(account).disconnect()  # a login makes the gateway read the settings
+
+    def session(self, account, client_id="kept"):
+        return self.connect(account, V311, client_id, clean=False)
+
+    def leave_session(self, account, filter, client_id="kept"):
+        device = self.session(account, client_id)
+        device.subscribe(filter, "end")
+        device.disconnect()
+
+    def read_to_end(self, device):
+        """Everything that is queued for a device, which must be subscribed to `end`."""
+        device.publish("end", b"")
+        return list(itertools.takewhile(lambda each: each[0] != "end", iter(lambda: device.read()[0], None)))
+
+    def publish_and_wait(self, *payloads, **options):
+        """Returns when other accounts have had them."""
+        witness = self.subscriber(self.add_account("--subscribe", self.all), self.topic)
+        publisher = self.connect(self.meter)
+        for each in payloads:
+            publisher.publish(self.topic, each, **options)
+        while witness.read()[0][1] != payloads[-1]:
+            pass
+
+    def test_both_sides_need_a_rule_and_own_topics_stay_private(self):
+        stranger = self.subscriber(self.add_account("--ignore", "end"), "#")
+        everything = self.add_account("--subscribe", "#", "--ignore", "end")
+        reader = self.subscriber(everything, self.all, "to/#", "$SYS/#", "end")
+        self.change(self.meter, "--publish", "+/bob")
+        publisher = self.connect(self.meter)
+        for topic in f"{self.site}/other/temp", "to/bob", "$SYS/broker/connection/x", self.topic:
+            publisher.publish(topic, b"1", retain=True)
+        self.assertEqual(reader.read(), [(self.topic, b"1")])
+        self.assertEqual(self.read_to_end(self.subscriber(everything, self.all, "to/#", "end")), [(self.topic, b"1")])
+        self.assertEqual(self.read_to_end(stranger), [])
+
+    def test_a_payload_is_stored_once_survives_a_crash_and_is_then_erased(self):
+        for client_id in "abc":
+            self.leave_session(self.dash, self.all, client_id)
+        before = self.gateway.metrics()["topic_bytes"]
+        secret = self.site.encode() * 1_000
+        self.publish_and_wait(secret, b"last")
+        self.assertLess(self.gateway.metrics()["topic_bytes"] - before, 2 * len(secret))
+        self.gateway.restart()
+        for client_id in "abc":
+            device = self.session(self.dash, client_id)
+            self.assertEqual(device.read(2), [(self.topic, secret), (self.topic, b"last")])
+            device.disconnect()
+        wait_for("the erasure", lambda: count_marks(self.node.home / "gateway/store", secret[:80]) == 0)
+
+    def test_a_revoked_rule_stops_queued_and_retained_messages(self):
+        for account, rule, filter in (self.dash, "subscribe", self.all), (self.meter, "publish", self.topic):
+            self.leave_session(self.dash, self.all)
+            self.publish_and_wait(rule.encode(), retain=True)
+            self.change(account, "--clear", rule)
+            device = self.session(self.dash)
+            device.subscribe(self.all)
+            self.assertEqual(self.read_to_end(device), [])
+            device.disconnect()
+            self.change(account, f"--{rule}", filter)
+
+    def test_the_messages_of_a_removed_account_are_gone(self):
+        self.leave_session(self.dash, self.all)
+        self.publish_and_wait(self.site.encode() * 9, retain=True)
+        self.gateway.command("gateway", "remove", self.meter.name)
+        wait_for("the erasure", lambda: count_marks(self.node.home / "gateway/store", self.site.encode() * 9) == 0)
+        device = self.session(self.dash)
+        device.subscribe(self.all)
+        self.assertEqual(self.read_to_end(device), [])
+
+    def test_a_topic_has_one_retained_message_whoever_publishes_it(self):
+        self.change(self.dash, "--publish", self.all)
+        self.publish_and_wait(b"first", retain=True)
+        own = self.connect(self.dash)
+        own.send(
+            mqtt.publish(own.version, self.topic, b"second", 1, 9, retain=True)
+            + mqtt.subscribe(own.version, 1, [(self.all, 1), ("end", 1)])
+        )
+        own.expect(mqtt.PUBACK), own.expect(mqtt.SUBACK)
+        self.assertEqual(self.read_to_end(own), [(self.topic, b"second")])
+        self.gateway.restart()
+        self.assertEqual(self.read_to_end(self.subscriber(self.dash, self.all, "end")), [(self.topic, b"second")])
+        self.publish_and_wait(b"", retain=True)
+        self.gateway.restart()
+        self.assertEqual(self.read_to_end(self.subscriber(self.dash, self.all, "end")), [])
+
+    def test_shared_work_goes_to_the_member_that_is_online(self):
+        for client_id in "abc":
+            self.leave_session(self.dash, f"$share/workers/{self.all}", client_id)
+        jobs = [b"%d" % number for number in range(12)]
+        self.publish_and_wait(*jobs)
+        first = self.session(self.dash, "a")
+        self.assertCountEqual([payload for _, payload in first.read(12, acknowledge=False)], jobs)
+        second = self.session(self.dash, "b")
+        first.close()
+        self.assertCountEqual([payload for _, payload in second.read(12)], jobs)
+
+    def test_bad_rules_are_refused_with_their_cause(self):
+        for words, cause in {
+            ("--publish", "a/%u/#"): "use {name}",
+            ("--subscribe", "from/#"): "belong to each account alone",
+            ("--subscribe", "a/#/b"): "not an MQTT topic filter",
+            ("--route", "a/#"): "FILTER=BOT/KIND/KEY:TYPE",
+            ("--route", "a/+/#=bob/kind/{3}"): "{1} to {2}",
+            ("--route", f"a/+={'1' * 64}/kind/{{2}}"): "add --allow",
+        }.items():
+            done = self.node.signet("gateway", "set", self.meter.name, *words, check=False)
+            self.assertIn(cause, done.stderr)
+
+
+class StockClient:
+    def __init__(self, port, account, client_id, is_clean=True, will=None):
+        self.arrived, self.answers = queue.Queue(), queue.Queue()
+        self.client = paho.Client(client_id, clean_session=is_clean)
+        self.client.username_pw_set(account.name, account.password)
+        if will:
+            self.client.will_set(will, "offline", 1, retain=True)
+        self.client.on_message = lambda _client, _data, message: self.arrived.put(message)
+        self.client.on_connect = self.client.on_subscribe = self.client.on_publish = lambda *_: self.answers.put(True)
+        self.client.reconnect_delay_set(60, 60)
+        self.client.connect("127.0.0.1", port)
+        self.client.loop_start()
+        self.answers.get(timeout=60)
+
+    def subscribe(self, filter, qos):
+        self.client.subscribe(filter, qos)
+        self.answers.get(timeout=60)
+        return self
+
+    def publish(self, topic, payload, qos, retain=False):
+        self.client.publish(topic, payload, qos, retain)
+        self.answers.get(timeout=60)
+
+    def take(self, count):
+        taken = [self.arrived.get(timeout=60) for _ in range(count)]
+        return sorted((each.topic, each.payload, each.qos, each.retain) for each in taken)
+
+    def close(self):
+        self.client.disconnect()
+        self.client.loop_stop()
+
+
+@unittest.skipUnless(MOSQUITTO, "mosquitto is not installed")
+class LikeMosquitto(unittest.TestCase):
+    RULES = {
+        "m1": ("plant/m1/#", "config/m1"),
+        "m2": ("plant/m2/#", "config/m2"),
+        "dash": ("config/#", "plant/+/temp"),
+        "ops": ("config/#", "plant/#"),
+    }
+
+    def run_script(self, accounts, find_port, restart):
+        """Returns what each subscriber has got."""
+
+        def connect(name, client_id, **options):
+            client = StockClient(find_port(), accounts[name], client_id, **options)
+            self.addCleanup(client.client.disconnect)
+            return client
+
+        got = {}
+        connect("ops", "archive", is_clean=False).subscribe("plant/#", 2).close()
+        dash = connect("dash", "dash").subscribe("#", 2)
+        slow = connect("ops", "slow").subscribe("plant/+/state", 0)
+        meters = {"m1": connect("m1", "m1"), "m2": connect("m2", "m2", will="plant/m2/state")}
+        for (name, meter), qos in itertools.product(meters.items(), range(3)):
+            meter.publish(f"plant/{name}/power", f"hidden {qos}", qos)
+            meter.publish(f"plant/{name}/temp", f"{name} {qos}", qos, retain=True)
+        got["dash"] = dash.take(6)
+        meters["m1"].subscribe("config/+", 1)
+        for name in "m2", "m1":
+            slow.publish(f"config/{name}", "eco", 2, retain=True)
+        got["m1"] = meters["m1"].take(1)
+        meters["m2"].client.socket().shutdown(socket.SHUT_RDWR)
+        got["will"] = slow.take(1)
+        for each in dash, slow, meters["m1"]:
+            each.close()
+            self.assertTrue(each.arrived.empty())
+        restart()
+        got["archive"] = connect("ops", "archive", is_clean=False).take(9)
+        got["retained"] = connect("ops", "late").subscribe("plant/#", 1).take(3)
+        got["m2"] = connect("m2", "again").subscribe("config/#", 2).take(1)
+        return got
+
+    def run_on_mosquitto(self, directory, accounts):
+        (port,) = free_ports(1)
+        rules = (f"user {name}\ntopic write {out}\ntopic read {into}\n" for name, (out, into) in self.RULES.items())
+        (directory / "acl").write_text("".join(rules))
+        (directory / "passwords").write_text("".join(f"{each.name}:{each.password}\n" for each in accounts.values()))
+        subprocess.run(["mosquitto_passwd", "-U", directory / "passwords"], check=True)
+        config = directory / "mosquitto.conf"
+        config.write_text(
+            f"user {directory.owner()}\nlistener {port} 127.0.0.1\n"
+            f"acl_file {directory}/acl\npassword_file {directory}/passwords\n"
+        )
+        broker = Server(directory / "mosquitto.log")
+        self.addCleanup(broker.shut_down)
+        broker.spawn([MOSQUITTO, "-c", config])
+        broker.wait_until_listening(port)
+        return self.run_script(accounts, lambda: port, lambda: None)
+
+    def test_each_subscriber_gets_the_same_messages_from_three_nodes_through_a_takeover(self):
+        cluster = self.enterContext(FrontDoor("abc"))
+        devices = cluster.directory / "devices.csv"
+        rows = (f"{name};{out};{into}\n" for name, (out, into) in self.RULES.items())
+        devices.write_text("Name;Publish;Subscribe\n" + "".join(rows))
+        added = cluster.gateway_command(cluster.holder(), "add", "--csv", devices)
+        accounts = {each["name"]: Account(**each) for each in added}
+        turns = itertools.count()
+
+        def find_port():
+            return cluster.ports_of(cluster.running()[next(turns) % len(cluster.running())])["mqtt"]
+
+        def take_over():
+            cluster.holder().kill()
+            cluster.holder()
+
+        self.assertEqual(
+            self.run_script(accounts, find_port, take_over), self.run_on_mosquitto(cluster.directory, accounts)
+        )
+
+
+if __name__ == "__main__":
+    unittest.main()
