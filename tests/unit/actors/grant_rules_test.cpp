@@ -36,7 +36,7 @@ struct grantee_fixture {
 BOOST_FIXTURE_TEST_SUITE(grant_rules_of_bots, grantee_fixture)
 
 BOOST_AUTO_TEST_CASE(a_grant_expires_and_gives_nothing_for_the_cluster) {
-  const auto ends = world.now + 60'000;
+  const auto ends = wall_ms{value(world.now) + 60'000};
   grant(1, ends, true);
   BOOST_TEST(allows(admin::actors::set, wall_ms{value(ends) - 1}));
   BOOST_TEST(!allows(admin::actors::set, ends));
@@ -48,9 +48,9 @@ BOOST_AUTO_TEST_CASE(a_grant_expires_and_gives_nothing_for_the_cluster) {
 }
 
 BOOST_AUTO_TEST_CASE(a_restore_does_not_bring_a_full_grant_back) {
-  grant(1, world.now + 60'000, false);
+  grant(1, wall_ms{value(world.now) + 60'000}, false);
   const auto limited = storage::export_revocations(world.txn());
-  grant(2, world.now + 60'000, true);
+  grant(2, wall_ms{value(world.now) + 60'000}, true);
   for (const auto& each : limited.all)
     if (const auto entry = storage::next_entry_for(world.txn(), each, node))
       world.apply(*entry);
