@@ -45,6 +45,7 @@ public:
   }
   ~running_account() override {
     handle_->set_actor(nullptr);
+    presence_->is_removed = !handle_->config();
     forget_socket();
   }
 

@@ -58,7 +58,7 @@ node_settings live_settings::now() const {
 
 std::string live_settings::certificate_version() const {
   const std::lock_guard lock{mutex_};
-  return certificate_served_;
+  return certificate_served_ + version_of(now_.gateway.client_ca);
 }
 
 result<node_settings> live_settings::read() const {

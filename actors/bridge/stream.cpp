@@ -114,6 +114,8 @@ client_certificate describe_client(const X509& shown) {
   client_certificate out{{}, to_hex(view(X509_get0_serialNumber(&shown)))};
   if (out.serial.size() > client_certificate::field_bytes_max)
     return {};
+  if (std::tm issued{}; ASN1_TIME_to_tm(X509_get0_notBefore(&shown), &issued) == 1)
+    out.issued_s = ::timegm(&issued);
   const auto* const subject = X509_get_subject_name(&shown);
   const auto at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)

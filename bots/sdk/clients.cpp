@@ -32,9 +32,10 @@ void context::publish(std::string_view topic, std::string_view body, bool retain
   const auto is_forbidden = [](unsigned char c) { return c == '+' || c == '#' || c < ' '; };
   if (topic.empty() || topic.starts_with('$') || std::ranges::any_of(topic, is_forbidden))
     throw error{"c.publish needs a topic without +, # and control characters that does not begin with $"};
-  const auto account = permalink::parse(config("topics"));
+  const auto account = permalink::parse(config("topics", ""));
   if (!account)
-    throw error{"the setting topics must be the permalink of a gateway account"};
+    throw error{
+        "c.publish needs the permalink of a gateway account in the setting topics; signet gateway list shows it"};
   const auto head = nlohmann::json{{"topic", topic}, {"retain", retain}}.dump() + "\n";
   send({*account, "signet.publish", {}, to_bytes(as_bytes(head + std::string{body})), {}, {}});
 }

@@ -1,5 +1,6 @@
 #include "clients/cpp/node_payloads.hpp"
 #include "clients/cpp/client.hpp"
+#include "messages/entries/presence.hpp"
 
 #include "messages/envelope/canonical.hpp"
 #include "messages/envelope/invitation.hpp"
@@ -186,6 +187,8 @@ result<std::unique_ptr<client>> client::open(const home& where, const own_identi
   auto& me = *out;
   if (me.options_.client_id.empty())
     me.options_.client_id = random_client_id(who);
+  if (!options.shows_presence)
+    me.options_.client_id.insert(0, background_session_prefix);
   me.device_ = key.public_half();
   auto transport = options.open_transport ? options.open_transport(*url) : client_transport::connect(*url, options.trust, in(options.patience), options.advice);
   if (!transport)

@@ -35,6 +35,7 @@ struct client_options {
   /// Null: client_transport::connect.
   std::function<result<std::unique_ptr<client_transport>>(const node_url&)> open_transport{};
   std::uint32_t session_expiry_s = 0;          ///< above 0, its session outlives a connection that ends without leave()
+  bool shows_presence = true;                  ///< false: bots do not see its identity as online because of it
 };
 
 /// Receives what the user should know although the operation continues. The text may contain words from a node.

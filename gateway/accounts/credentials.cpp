@@ -42,9 +42,14 @@ credential password_credential(const account_config& account, std::string_view p
 
 bool accepts(const account_config& account, const credential& given) {
   if (!given.certificate.empty())
-    return !std::ranges::contains(account.settings.revoked, parse_serial_number(given.certificate));
+    return !std::ranges::contains(account.settings.revoked, parse_serial_number(given.certificate)) &&
+           given.issued_s >= account.settings.revoked_before_s.value_or(INT64_MIN);
   return are_equal_secrets(given.password_hash, account.password_hash) ||
          (account.old_password_hash && are_equal_secrets(given.password_hash, *account.old_password_hash));
+}
+
+void revoke_earlier_certificates(account_settings& of) {
+  of.revoked_before_s = static_cast<std::int64_t>(value(system_clock().wall()) / 1'000);
 }
 
 std::string password_mark(const account_config& account, const digest& password_hash) {

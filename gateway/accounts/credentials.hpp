@@ -18,10 +18,13 @@ std::string set_new_password(account_settings& of);
 struct credential {
   digest password_hash{};
   std::string certificate{}; ///< the serial number of a verified one; empty: it has given a password
+  std::int64_t issued_s = 0; ///< of that certificate
 };
 credential password_credential(const account_config& account, std::string_view password);
 /// Whether the account takes it now.
 bool accepts(const account_config& account, const credential& given);
+/// For an account that is added again: like its password, the certificates from before its removal no longer work.
+void revoke_earlier_certificates(account_settings& of);
 /// Tells which of its passwords a client has used, and reveals nothing about it.
 std::string password_mark(const account_config& account, const digest& password_hash);
 /// What a client is told whose credential is no longer accepted.

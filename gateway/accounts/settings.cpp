@@ -47,7 +47,13 @@ std::string with_account_name(std::string text, const std::string& name) {
 
 result<std::string> read_topic_rule(const account_config& of, const std::string& rule) {
   auto filter = with_account_name(rule, of.name);
-  if (filter.contains('{') || filter.contains("%u") || filter.contains("%c"))
+  if (filter.contains(", ") || filter.contains("; "))
+    return fail(ec::configuration,
+                "\"" + rule + "\" looks like a list; repeat the option, or use one line of the cell for each filter");
+  if (std::ranges::contains(split_levels(filter), "*"))
+    return fail(ec::configuration,
+                "* is no wildcard in \"" + rule + "\"; use + for one level, or # for all that follow");
+  if (filter.contains('{') || rule.contains("${") || filter.contains("%u") || filter.contains("%c"))
     return fail(ec::configuration, "\"" + rule + "\" has an unknown placeholder; use {name} for the account's name");
   if (is_private_topic(filter))
     return fail(ec::configuration, "\"" + rule + "\" cannot be used; the topics under to/, from/, signet/gateway/ " +
@@ -172,7 +178,8 @@ result<account_config_ptr> parse_account(const std::string& name, std::string_vi
                                      .routes = {{actor_route{}}},
                                      .publishers = present,
                                      .old_password_hash = "",
-                                     .revoked = present});
+                                     .revoked = present,
+                                     .revoked_before_s = 0});
   if (parsed.value("format", known["format"]) != known["format"])
     return fail(ec::wrong_format, "the account " + name + " was written by a newer release; use that release");
   for (const auto& [key, setting] : parsed.items())

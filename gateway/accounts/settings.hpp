@@ -56,10 +56,11 @@ struct account_settings {
   omitted_if_empty<actor_route> routes{};
   omitted_if_empty<std::string> publishers{}; ///< the bots that publish through this account
   std::optional<std::string> old_password_hash{};
-  omitted_if_empty<std::string> revoked{}; ///< serial numbers of certificates
+  omitted_if_empty<std::string> revoked{};        ///< serial numbers of certificates
+  std::optional<std::int64_t> revoked_before_s{}; ///< so are those whose validity begins earlier
   SIGNET_JSON_FIELDS(format, id, permalink, secret, password_hash, names, allow, send, receive, ignore, privacy,
                      at_most_once, max_delivery_bytes, webhook_url, webhook_secret, webhook_addresses, hooks, callbacks,
-                     publish, subscribe, routes, publishers, old_password_hash, revoked)
+                     publish, subscribe, routes, publishers, old_password_hash, revoked, revoked_before_s)
 };
 
 struct account_config {

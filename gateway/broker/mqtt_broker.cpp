@@ -91,7 +91,8 @@ void mqtt_broker::connect(const peer_ptr& peer, mqtt::connect hello) {
   bool is_present = false;
   const auto session = will_checked.and_then([&] { return open_session(hello, is_present); });
   if (!session) {
-    device_.note_refusal("connection: " + reason_of(session.error()));
+    device_.note_refusal((will_checked ? "connection: " : "will on " + will->packet.topic + ": ") +
+                         reason_of(session.error()));
     return peer->refuse(hello.version, reason_code_for(session.error().code), reason_of(session.error()));
   }
   device_.note_connection(peer->link->source(), hello.client_id, peer->proof);
@@ -262,7 +263,7 @@ void mqtt_broker::remove(const connection_ptr& connection) {
   const auto& session = connection->session;
   connections_.erase(connection->peer.get());
   descriptors_.set(connections_.empty() ? 0 : descriptors_.get() - 1);
-  device_.note_disconnection();
+  device_.note_disconnection(connection->peer->proof);
   congested_.erase(connection);
   writing_.insert(connection);
   inbox_.remove(connection.get());

@@ -27,6 +27,8 @@ result<std::optional<submission>> request_to_actor(const permalink& bot, topic_r
                               std::string{as_text(packet.payload)}};
   return check_actor_request(request).transform([&] {
     auto out = submission_of(bot, request);
+    out.routed_kind = request.actor.substr(0, request.actor.find('/'));
+    out.routed_type = request.type;
     out.message.ttl_s = packet.props.find_number(mqtt::property_id::message_expiry_interval).value_or(0);
     return std::optional{std::move(out)};
   });

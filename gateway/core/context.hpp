@@ -57,10 +57,9 @@ public:
   account_config_ptr config;
   account_outputs& out;
   struct presence_facts {
-    bool has_clients = false; ///< with MQTT, now or a moment ago
-    bool is_watched = false;  ///< by a bot to which the account has sent
-    /// Any session would show the account as online.
-    bool ends_idle_sessions() const { return is_watched && !has_clients; }
+    bool is_watched = false; ///< by a bot to which the account has sent
+    bool has_sent = false;   ///< since the device_state has last looked
+    bool is_opening = false; ///< messages wait, so that a bot does not get one from an account that seems offline
   } presence;
 
   std::string subject() const { return log_field("account", config->name); }

@@ -1,8 +1,8 @@
 #pragma once
 // Records the connections and refusals of an account's MQTT clients, and makes its presence in the cluster follow them.
 //
-// Bots see an identity as online while it has a session. So while a bot watches, the account holds a session for as
-// long as a client is connected, and ends all its idle ones when the last client has left.
+// Only the presence_session makes the account look online. While a bot watches, it is open for as long as a client is
+// connected. An account that has never had an MQTT client is online for a while after each message.
 
 #include "gateway/accounts/credentials.hpp"
 #include "gateway/core/context.hpp"
@@ -15,7 +15,7 @@ public:
   explicit device_state(account_context& context);
 
   void note_connection(const std::string& address, const std::string& client_id, const credential& proof);
-  void note_disconnection();
+  void note_disconnection(const credential& proof);
   void note_refusal(const std::string& what);
 
   void advance();
@@ -23,10 +23,12 @@ public:
 
 private:
   void follow_presence();
+  void note_credentials();
   void save();
 
   account_context& context_;
   device_record record_;
+  std::map<std::string, std::size_t> connections_; // by credential
   bool has_changed_ = false, is_running_ = false;
   std::uint64_t failures_ = 0;
   deadline leaves_at_{}, next_step_{}, next_save_{}, next_sighting_{};

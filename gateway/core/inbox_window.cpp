@@ -371,8 +371,7 @@ void inbox_window::tick() {
   if (now > cache_expires_)
     drop_cache();
   const bool has_work = is_running_ || seeks_end() || !waiters_.empty() || !to_save_.empty();
-  const bool is_unused = context_.presence.ends_idle_sessions() || now > last_used_ + receiver_idle_max();
-  if (consumers_.is_empty() && !has_work && is_unused)
+  if (consumers_.is_empty() && !has_work && now > last_used_ + receiver_idle_max())
     close_receiver();
 }
 

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t round_messages_max = 4 * batch_messages_max, round_bytes_max = 4 << 20;
 constexpr std::size_t round_recipients_max = 256, recipient_messages_min = 16, pipelined_messages_min = 32;
 constexpr std::chrono::seconds sender_keep_alive_period{15}, sender_idle_max{600}, surplus_sender_idle_max{1},
-    stall_tolerance{10}, watcher_check_period{300};
+    stall_tolerance{10};
 
 } // namespace
 
@@ -101,6 +101,7 @@ std::uint64_t send_queue::submit(submission message, const std::optional<dedupli
     on_outcome({0, usable.error()});
     return 0;
   }
+  context_.presence.has_sent = true;
   message.queued_at = context_.now();
   message.message.tag = make_tag(++last_id_, key);
   pending_[last_id_] = {key ? key->name : std::string{}, std::move(on_outcome)};
@@ -130,7 +131,7 @@ void send_queue::refuse_queued(const std::function<bool(std::uint64_t)>& selects
 void send_queue::advance() {
   queued_gauge_.set(pending_.size());
   track_waiting();
-  if (running_)
+  if (running_ || (context_.presence.is_opening && !has_in_flight_))
     return;
   const bool must_review = restore_ && !context_.shared.is_stopping && context_.is_due(review_at_);
   if (must_review && !has_unfinished_ && !has_in_flight_) {
@@ -177,15 +178,12 @@ void send_queue::start_round() {
     request.messages.push_back(std::move(queued_.front()));
   }
   request.leaves_in_flight = failures_ == 0 && (!queued_.empty() || request.messages.size() >= pipelined_messages_min);
-  request.finds_watchers = context_.presence.has_clients && !has_in_flight_ && context_.now() >= next_watcher_check_;
+  request.finds_watchers = !context_.presence.is_watched;
   start(std::move(request));
 }
 
 void send_queue::finish_round(send_round round) {
-  if (round.is_watched) {
-    context_.presence.is_watched = *round.is_watched;
-    next_watcher_check_ = context_.now() + watcher_check_period;
-  }
+  context_.presence.is_watched |= round.has_found_watcher;
   next_keep_alive_ = context_.now() + sender_keep_alive_period;
   const auto kind = std::exchange(running_, std::nullopt).value();
   if (kind == send_request::kind::review)
@@ -245,8 +243,7 @@ void send_queue::maintain_connection() {
     return;
   if (context_.shared.counts.idle_senders < context_.shared.idle_senders_max)
     idle_gauge_.set(1);
-  const bool may_stay = idle_gauge_.get() > 0 && !context_.presence.ends_idle_sessions();
-  if (context_.is_due(last_round_ + (may_stay ? sender_idle_max : surplus_sender_idle_max))) {
+  if (context_.is_due(last_round_ + (idle_gauge_.get() > 0 ? sender_idle_max : surplus_sender_idle_max))) {
     idle_gauge_.set(0);
     start({send_request::kind::close});
   } else if (context_.is_due(next_keep_alive_)) {

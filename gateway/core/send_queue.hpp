@@ -64,7 +64,7 @@ private:
   std::uint64_t failures_ = 0;
   std::string stall_reason_;
   std::optional<error> exclusion_; // the cluster does not admit the account
-  deadline last_round_{}, next_keep_alive_{}, retry_at_{}, next_watcher_check_{};
+  deadline last_round_{}, next_keep_alive_{}, retry_at_{};
   std::optional<deadline> waiting_since_; // no round has succeeded since then
   gauge_share queued_gauge_, stalled_gauge_, idle_gauge_;
 };

@@ -121,7 +121,8 @@ status parse_target(std::string_view target, http_request& into) {
     into.path.push_back(std::move(*segment));
   }
   into.raw_query = query;
-  while (!query.empty()) {
+  const bool is_for_hook = !into.path.empty() && into.path.front() == "hooks"; // its provider decides what a query is
+  while (!query.empty() && !is_for_hook) {
     auto field = take_until(query, '&');
     const auto name = percent_decoded(take_until(field, '='), true), text = percent_decoded(field, true);
     if (!name || !text)

@@ -10,6 +10,7 @@ namespace {
 client_core::client_options options_for_account(client_core::client_options options, const permalink& account) {
   options.advice.uninvited = readmission_advice(account);
   options.needs_newest_keys = true;
+  options.shows_presence = options.session_expiry_s > 0; // only a presence_session has one
   return options;
 }
 

@@ -3,7 +3,7 @@
 namespace signet::gateway {
 
 presence_session::~presence_session() {
-  if (connection_)
+  if (connection_ && !is_removed)
     connection_->nodes.drop();
 }
 

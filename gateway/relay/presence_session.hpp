@@ -18,9 +18,11 @@ struct presence_shown {
 class presence_session {
 public:
   explicit presence_session(const node_access& access) : access_{access} {}
-  /// The session stays open in the cluster.
+  /// The session stays open in the cluster, unless is_removed is set.
   ~presence_session();
   presence_shown run(const account_config& account, presence_request request);
+
+  std::atomic<bool> is_removed{false}; ///< its account
 
 private:
   status open(const account_config& account);

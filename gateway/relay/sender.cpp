@@ -14,11 +14,7 @@ send_round message_sender::run(const account_config& account, send_request reque
   round_.not_signed = std::move(request.messages);
   switch (request.what) {
     case send_request::kind::send:
-      run_round(account, [&](client& node) {
-        return (request.finds_watchers ? find_watchers(account, node) : status{}).and_then([&] {
-          return send_all(account, node, request.leaves_in_flight);
-        });
-      });
+      run_round(account, [&](client& node) { return send_all(account, node, request); });
       break;
     case send_request::kind::review:
       run_round(account, [&](client& node) { return review_lanes(account, node); });
@@ -70,12 +66,13 @@ status message_sender::open(const account_config& account) {
   });
 }
 
-status message_sender::send_all(const account_config& account, client& node, bool leaves_in_flight) {
+status message_sender::send_all(const account_config& account, client& node, const send_request& how) {
   const bool only_collects = round_.not_signed.empty() && !pipeline_.is_empty();
   return (only_collects ? status{} : prepare(account, node))
       .and_then([&] { return finish_lanes(account, node); })
+      .and_then([&] { return check_recipients(node, how.finds_watchers); })
       .and_then([&] { return sign_round(account, node); })
-      .and_then([&](std::size_t batches) { return pipeline_.advance(node, leaves_in_flight ? batches : 0); })
+      .and_then([&](std::size_t batches) { return pipeline_.advance(node, how.leaves_in_flight ? batches : 0); })
       .and_then([&] { return finish_lanes(account, node); });
 }
 
@@ -98,7 +95,7 @@ status message_sender::review_lanes(const account_config& account, client& node)
 
 /// Returns the number of new batches. Everything that can fail at the node comes before the first signature.
 result<std::size_t> message_sender::sign_round(const account_config& account, client& node) {
-  if (round_.not_signed.empty())
+  if (round_.not_signed.empty() || round_.has_found_watcher)
     return 0;
   unload_idle_lanes();
   std::map<permalink, std::vector<submission>> by_recipient;
@@ -157,19 +154,10 @@ status message_sender::prepare(const account_config& account, client& node) {
   return account.settings.privacy == "off" ? status{} : follow_key_changes(node);
 }
 
-status message_sender::find_watchers(const account_config& account, client& node) {
-  constexpr std::size_t recipients_max = 32;
-  std::set<std::string> recipients;
-  const auto add = [&](const permalink& to) {
-    if (recipients.size() < recipients_max)
-      recipients.insert(to.hex());
-  };
-  std::ranges::for_each(round_.not_signed, add, &submission::to);
-  for (const auto& each : find_lanes(store_.read(), account.id.view()))
-    add(each.recipient);
-  return node.ask_json("readers", {{"watchers", recipients}}).transform([&](const auto& answer) {
-    round_.is_watched = answer.fields.contains("is_watched");
-  });
+status message_sender::check_recipients(client& node, bool finds_watchers) {
+  return checks_.refuse_closed(node, round_.not_signed, round_.outcomes)
+      .and_then([&] { return finds_watchers ? checks_.has_watcher(node, round_.not_signed) : false; })
+      .transform([&](bool is_watched) { round_.has_found_watcher |= is_watched; });
 }
 
 status message_sender::follow_key_changes(client& node) {

@@ -3,6 +3,7 @@
 // store and one round trip, and the next round is signed while the cluster works on the last one.
 
 #include "gateway/relay/batch_pipeline.hpp"
+#include "gateway/relay/recipient_checks.hpp"
 
 namespace signet::gateway {
 
@@ -22,7 +23,7 @@ struct send_round {
   std::optional<error> stalled;       ///< why messages still wait; another round must follow
   bool has_in_flight = false;         ///< another round must follow at once
   bool has_lost_messages = false;     ///< a review could not send all of them yet
-  std::optional<bool> is_watched;     ///< whether a recipient follows presence; the answer to finds_watchers
+  bool has_found_watcher = false;     ///< a recipient follows presence, and the round has signed nothing
 };
 
 /// Its functions block. One thread at a time.
@@ -37,11 +38,11 @@ private:
   void keep_alive();
   void close();
   status open(const account_config& account);
-  status send_all(const account_config& account, client_core::client& node, bool leaves_in_flight);
+  status send_all(const account_config& account, client_core::client& node, const send_request& how);
+  status check_recipients(client_core::client& node, bool finds_watchers);
   result<std::size_t> sign_round(const account_config& account, client_core::client& node);
   void unload_idle_lanes();
   status prepare(const account_config& account, client_core::client& node);
-  status find_watchers(const account_config& account, client_core::client& node);
   status follow_key_changes(client_core::client& node);
   status finish_lanes(const account_config& account, client_core::client& node);
   void abandon(const waiting_lane& lane);
@@ -56,6 +57,7 @@ private:
   std::set<permalink> busy_; // their lanes may have waiting messages
   std::shared_ptr<const signing_key> key_;
   batch_pipeline pipeline_;
+  recipient_checks checks_;
   std::size_t rounds_ = 0;
   std::uint64_t prepared_generation_ = 0;
   std::optional<std::uint64_t> keys_known_at_; // log index

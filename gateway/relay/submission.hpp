@@ -12,8 +12,9 @@ inline constexpr std::size_t payload_bytes_max = 192'000;
 struct submission {
   permalink to;
   client_core::unsigned_message message;
-  bool holds_file_key = false;       ///< it must not be sent unencrypted
-  client_core::deadline queued_at{}; ///< its TTL counts from here
+  bool holds_file_key = false;              ///< it must not be sent unencrypted
+  client_core::deadline queued_at{};        ///< its TTL counts from here
+  std::string routed_kind{}, routed_type{}; ///< of a request that nobody has checked against its bot yet
 };
 
 submission submission_of(const permalink& bot, const actor_request& request);

@@ -18,7 +18,8 @@ descriptor connect_socket(const endpoint& to, int flags) {
 
 bytes encode_forwarded_client(const forwarded_client& client) {
   bytes out;
-  for (const auto& field : {client.address, client.certificate.name, client.certificate.serial}) {
+  for (const auto& field : {client.address, client.certificate.name, client.certificate.serial,
+                            std::to_string(client.certificate.issued_s)}) {
     const auto end = out.size() + client_certificate::field_bytes_max;
     append(out, as_bytes(field));
     out.resize(end);
@@ -52,7 +53,7 @@ forwarded_client decode_forwarded_client(bytes_view encoded) {
         as_text(encoded).substr(number * client_certificate::field_bytes_max, client_certificate::field_bytes_max);
     return std::string{padded.substr(0, padded.find('\0'))};
   };
-  return {field(0), {field(1), field(2)}};
+  return {field(0), {field(1), field(2), std::strtoll(field(3).c_str(), nullptr, 10)}};
 }
 
 client_certificate read_proxied_certificate(const digest& secret, bytes_view header) {

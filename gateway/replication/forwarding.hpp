@@ -1,8 +1,8 @@
 #pragma once
 // A standby passes each connection of a client to the holder, over TLS with the gateway's key on both sides.
 //
-//   standby   protocol u8 ‖ the client's address ‖ the name in its certificate ‖ its serial number; these are texts,
-//             each padded with zeros to 64 bytes
+//   standby   protocol u8 ‖ the client's address ‖ the name in its certificate ‖ its serial number ‖
+//             the start of its validity; these are texts, each padded with zeros to 64 bytes
 //   holder    u64, the last edit of the accounts that it has; it closes the connection unless it serves
 //
 // The client's bytes follow, without the client's own TLS. A probe has no client.
@@ -21,7 +21,7 @@ struct forwarded_client {
   std::string address{};
   client_certificate certificate{};
 };
-inline constexpr std::size_t forwarded_client_bytes = 3 * client_certificate::field_bytes_max;
+inline constexpr std::size_t forwarded_client_bytes = 4 * client_certificate::field_bytes_max;
 forwarded_client decode_forwarded_client(bytes_view encoded);
 
 /// Connects to a listener of this process, and names the client in a PROXY header. Other processes can reach that

@@ -31,7 +31,8 @@ result<login> login_checker::check(std::string user, std::string_view password, 
     return fail(ec::rate_limited, "10 logins have failed within a minute; wait for a minute");
   }
   if (out.config)
-    out.proof = uses_certificate ? credential{{}, shown.serial} : password_credential(*out.config, password);
+    out.proof =
+        uses_certificate ? credential{{}, shown.serial, shown.issued_s} : password_credential(*out.config, password);
   if (out.config && accepts(*out.config, out.proof))
     return out;
   if (!is_recent && failures_.size() >= remembered_max)
@@ -46,8 +47,9 @@ result<login> login_checker::check(std::string user, std::string_view password, 
                                                : "wrong_password";
   log_warning("login_failed", subject, " reason=" + cause + (uses_certificate ? log_field("certificate", user) : ""));
   if (out.config)
-    out.handle->post(input::client_refused{"login from " + address +
-                                           (uses_certificate ? ": the certificate is revoked" : ": wrong password")});
+    out.handle->post(input::client_refused{
+        "login from " + address +
+        (uses_certificate ? ": the certificate is revoked, or older than the account" : ": wrong password")});
   if (uses_certificate)
     return fail(ec::not_authorized, "the common name of the certificate must be an account that has not revoked it");
   return fail(ec::not_authorized, "the user name must be an account of the gateway, and the password that account's");

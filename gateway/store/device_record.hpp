@@ -13,12 +13,13 @@ struct device_record {
   std::uint32_t connections = 0;
   std::uint64_t connected_ms = 0, seen_ms = 0;   ///< 0: never
   std::string address{}, client{}, credential{}; ///< of the last connection
+  std::vector<std::string> credentials{};        ///< of those that are open
   std::uint64_t refused_ms = 0;
   std::string refusal{};
   bool is_watched = false; ///< a bot to which it has sent follows presence
   bool is_online = false;  ///< its presence_session may be open in the cluster
-  SIGNET_JSON_FIELDS(connections, connected_ms, seen_ms, address, client, credential, refused_ms, refusal, is_watched,
-                     is_online)
+  SIGNET_JSON_FIELDS(connections, connected_ms, seen_ms, address, client, credential, credentials, refused_ms, refusal,
+                     is_watched, is_online)
 };
 
 inline device_record read_device_record(const storage::read_txn& txn, const account_id& account) {

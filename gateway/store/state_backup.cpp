@@ -39,7 +39,7 @@ bytes gather_state(const storage::read_txn& txn) {
   constexpr std::size_t replies_until_bytes = 256 << 20;
   bytes out;
   for (const auto& where : {table::keys, table::key_expiry, table::sessions, table::retained, table::readers,
-                            table::topics, table::replies})
+                            table::topics, table::devices, table::replies})
     scan_prefix(txn, where, {}, [&](const storage::row& each) {
       const bool is_packet = where.slot == table::keys.slot &&
                              as_text(each.key).starts_with(as_text(packet_keys_of(account_of_row(where, each.key))));

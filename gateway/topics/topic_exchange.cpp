@@ -6,8 +6,11 @@ namespace signet::gateway {
 
 topic_exchange::topic_exchange(store& disk, const clock_source& clock, metrics& counts)
     : disk_{disk}, clock_{clock}, counts_{counts}, log_{counts.topic_bytes} {
-  for (const auto& each : log_.load(disk.read(), [this](const account_id& id) { return find_member(id).source; }))
+  std::vector<row_change> rows;
+  const auto find_source = [this](const account_id& id) { return find_member(id).source; };
+  for (const auto& each : log_.load(disk.read(), find_source, rows))
     pins_[each] = UINT64_MAX;
+  write(std::move(rows));
   given_position_ = log_.last_position();
 }
 

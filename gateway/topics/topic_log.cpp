@@ -32,7 +32,8 @@ bool is_outdated(std::uint64_t position, wall_ms now) {
 }
 
 std::vector<account_id> topic_log::load(const storage::read_txn& txn,
-                                        const std::function<topic_source_ptr(const account_id&)>& find_source) {
+                                        const std::function<topic_source_ptr(const account_id&)>& find_source,
+                                        std::vector<row_change>& rows) {
   std::vector<account_id> subscribers;
   std::set<std::uint64_t> marked;
   scan_prefix(txn, table::topics, {}, [&](const storage::row& each) {
@@ -51,10 +52,11 @@ std::vector<account_id> topic_log::load(const storage::read_txn& txn,
     stored_bytes_.set(stored_bytes_.get() + message.size_bytes());
     by_position_[position] = std::make_shared<const local_message>(std::move(message));
   });
-  std::vector<row_change> stored_already;
+  // After accounts were restored or moved here, two of them can have a retained message for one topic.
   for (const auto position : marked)
     if (const auto message = find(position))
-      retain(message, stored_already);
+      retain(message, rows);
+  std::erase_if(rows, [](const row_change& each) { return each.what == row_change::kind::put; });
   return subscribers;
 }
 

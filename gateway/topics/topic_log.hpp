@@ -36,7 +36,8 @@ public:
 
   /// Returns the accounts that have stored a position.
   std::vector<account_id> load(const storage::read_txn& txn,
-                               const std::function<topic_source_ptr(const account_id&)>& find_source);
+                               const std::function<topic_source_ptr(const account_id&)>& find_source,
+                               std::vector<row_change>& rows);
 
   /// Gives it the next position, and retains it if it asks for that.
   local_message_ptr append(local_message message, wall_ms now, std::vector<row_change>& rows);

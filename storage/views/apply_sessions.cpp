@@ -15,11 +15,11 @@ constexpr std::uint64_t token_life_reusable_ms = std::uint64_t{token_life_reusab
 static void note_sessions(applying& at, const permalink& who) {
   if (at.txn.count(table::presence_watches::ref) > 0 &&
       std::none_of(at.moved.begin(), at.moved.end(), [&](const auto& each) { return each.first == who; }))
-    at.moved.emplace_back(who, is_online(at.txn, who));
+    at.moved.emplace_back(who, is_present(at.txn, who));
 }
 void tell_bots(applying& at) {
   for (const auto& [who, was_online] : at.moved)
-    if (const bool online = is_online(at.txn, who); online != was_online)
+    if (const bool online = is_present(at.txn, who); online != was_online)
       note_presence(at.txn, at.index, who, online);
 }
 

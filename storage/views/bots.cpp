@@ -2,6 +2,7 @@
 
 #include "storage/views/bots.hpp"
 
+#include "messages/entries/presence.hpp"
 #include "messages/envelope/keys.hpp"
 #include "messages/envelope/labels.hpp"
 #include "messages/util/json_input.hpp"
@@ -360,7 +361,7 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
       rest_letter(txn, bot, row, charter, number);
     if (conversation.turn == 1 && turn.cause.what != kind::mail)  // he may have gone before it
       if (const auto watch = get<table::presence_watches>(txn, {bot});
-          watch && !is_online(txn, turn.user) && !txn.get(table::bots::ref, turn.user.view()))
+          watch && !is_present(txn, turn.user) && !txn.get(table::bots::ref, turn.user.view()))
         add_presence(txn, index, bot, watch->since, turn.user, false);
   }
   for (const auto& turn : has_journals ? std::span<const bot_turn>{} : turns)
@@ -372,6 +373,14 @@ void write_turns(write_txn& txn, log_index index, wall_ms now, const permalink& 
 // ---- presence --------------------------------------------------------------------------------------------------------
 
 bool is_online(const read_txn& txn, const permalink& user) { return txn.last_with_prefix(table::sessions::ref, user.view()).has_value(); }
+
+bool is_present(const read_txn& txn, const permalink& user) {
+  if (find_level(txn) < level_of_operators)
+    return is_online(txn, user);
+  return std::ranges::any_of(read_sessions(txn, user), [](const session_found& each) {
+    return !each.client_id.starts_with(background_session_prefix);
+  });
+}
 
 void note_presence(write_txn& txn, log_index index, const permalink& user, bool online) {
   std::vector<std::pair<permalink, log_index>> watches;

@@ -63,6 +63,8 @@ inline constexpr std::uint64_t letter_to_come = UINT64_MAX;
 // told the changes behind the first turn with a user; until it hears otherwise, he is online.
 
 bool is_online(const read_txn& txn, const permalink& user);
+/// The same for bots, which do not count background sessions.
+bool is_present(const read_txn& txn, const permalink& user);
 /// He has come or gone, for every bot that has had a turn with him and wants to know.
 void note_presence(write_txn& txn, log_index index, const permalink& user, bool online);
 /// From here on the bot is told, or is not, as the manifest of what it runs wants it.

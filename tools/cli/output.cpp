@@ -2,6 +2,7 @@
 
 #include "storage/lmdb/environment.hpp"
 
+#include <fmt/format.h>
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
@@ -56,6 +57,13 @@ void print(const nlohmann::json& what) {
 
 void print_buffered(const nlohmann::json& what) {
   std::cout << what.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
+}
+
+std::string size_text(std::uint64_t count) {
+  for (const auto& [shift, unit] : {std::pair{30, "GiB"}, {20, "MiB"}, {10, "KiB"}})
+    if (count >> shift != 0)
+      return fmt::format("{:.1f} {}", static_cast<double>(count) / static_cast<double>(1 << shift), unit);
+  return std::to_string(count) + " B";
 }
 
 std::string files_text(std::uint64_t count) { return std::to_string(count) + (count == 1 ? " file" : " files"); }

@@ -58,6 +58,8 @@ std::string utc_text(std::uint64_t ms);
 
 /// "1 file", "2 files"
 std::string files_text(std::uint64_t count);
+/// Such as "1.5 MiB".
+std::string size_text(std::uint64_t count);
 
 /// A damaged row that `run` meets is reported as any other error.
 int guarded(const common_flags& common, const std::function<int()>& run);

@@ -1,6 +1,7 @@
 """Builds the messages that a handler sends to people, and its mail to actors."""
 from __future__ import annotations
 
+import re
 from typing import Any, Iterable
 
 from .errors import Error
@@ -50,7 +51,13 @@ def publish(execution: Execution, topic: str, body: str | bytes, retain: bool) -
         raise Error("c.publish takes a text or bytes; for JSON, use json.dumps")
     head = dump_json({"topic": topic, "retain": bool(retain)}).encode() + b"\n"
     content = write_bytes(head + (body.encode() if isinstance(body, str) else body), "text")
-    execution.turn.outputs.send({"to": execution.read_setting("topics", None), "type": "signet.publish", **content})
+    account = execution.read_setting("topics", "")
+    if not re.fullmatch("[0-9a-f]{64}", account):
+        raise Error(
+            "c.publish needs the permalink of a gateway account, which signet gateway list shows: "
+            f"signet bot config {execution.declared.bot_name} topics=PERMALINK"
+        )
+    execution.turn.outputs.send({"to": account, "type": "signet.publish", **content})
 
 
 def mail_address(execution: Execution, kind: str, key: Any) -> Json:

@@ -202,7 +202,13 @@ export class Context<State = unknown> {
   publish(topic: string, body: Body, options: { retain?: boolean } = {}): void {
     checkOptions(options, ['retain'], 'c.publish')
     const message = composePublish(topic, body, options.retain === true)
-    this.#execution.changes.addMessage({ ...message, to: this.config('topics') })
+    const to = this.config('topics', '')
+    if (!/^[0-9a-f]{64}$/.test(to))
+      throw new BotError(
+        'c.publish needs the permalink of a gateway account, which signet gateway list shows: ' +
+          `signet bot config ${this.#execution.botName} topics=PERMALINK`
+      )
+    this.#execution.changes.addMessage({ ...message, to })
   }
 
   /** Sends the version of an object that follows `after`. Several people may receive the same version. */

@@ -6,6 +6,7 @@ import pathlib
 import ssl
 import subprocess
 import tempfile
+import time
 import unittest
 
 from tests.system.client.signet_client import mqtt
@@ -25,10 +26,12 @@ class Rotation(MqttTest):
         new = dataclasses.replace(old, password=changed["password"])
         moved = self.connect(new)
         stayed.ping()
-        self.connect(old)
+        self.connect(old).disconnect()
+        self.connect(new)
         wait_for(
             "its state",
-            lambda: self.gateway.command("gateway", "devices", old.name)[0].get("credential") == "old password",
+            lambda: set(self.gateway.command("gateway", "devices", old.name)[0].get("credentials", ()))
+            == {"password", "old password"},
         )
         refused = self.node.signet("gateway", "password", old.name, "--keep-old", check=False)
         self.assertIn("--clear old-password", refused.stderr)
@@ -113,6 +116,18 @@ class Certificates(unittest.TestCase):
             self.assertEqual((self.log_in(node, first)[1], self.read_inbox(node, first)), (BAD_LOGIN, 401))
             self.assertEqual(self.log_in(node, second, username="meter")[1], 0)
             self.assertEqual(self.log_in(node, None, username="meter", password=account.password)[1], 0)
+
+    def test_an_account_that_is_added_again_refuses_its_earlier_certificates(self):
+        node = self.nodes[1]
+        self.cluster.add_account(node, "stolen")
+        earlier = issue(self.files, "earlier", "stolen", self.authority)
+        refusal = self.cluster.signet("gateway", "set", "stolen", "--revoke", "4096", "--data", node.data, check=False)
+        self.assertIn("hexadecimal", refusal.stderr)
+        self.cluster.gateway_command(node, "remove", "stolen")
+        time.sleep(1)  # the validity of a certificate begins at a whole second
+        self.cluster.add_account(node, "stolen")
+        self.assertEqual(self.log_in(node, earlier)[1], BAD_LOGIN)
+        self.assertEqual(self.log_in(node, issue(self.files, "later", "stolen", self.authority))[1], 0)
 
     def test_it_opens_no_other_account_and_needs_the_authority(self):
         for name in "pump", "valve":

@@ -60,7 +60,8 @@ class Presence(MqttTest):
         log = self.add_account()
         for words in ("deploy", program), ("config", "watcher", f"log={log.permalink}"):
             self.gateway.command("bot", *words, "--data", self.node.data)
-        leaves, stays = (self.add_account(allow="watcher") for _ in "12")
+        # The gateway checks the cluster under the account whose name comes first.
+        leaves, stays = (self.gateway.add_account(name, "--allow", "watcher") for name in ("a", "b"))
         devices = [self.subscriber(each, "from/#") for each in (leaves, stays)]
         for each in devices:
             each.publish("to/watcher", b"hello")
@@ -75,7 +76,7 @@ class Presence(MqttTest):
 
         devices[0].disconnect()
         expect("offline", leaves)
-        self.node.stop()
+        self.node.kill()
         self.node.start()
         back = self.connect(leaves)
         expect("online", leaves)
@@ -84,6 +85,8 @@ class Presence(MqttTest):
         back.close()
         self.connect(stays)
         expect("offline", leaves)
+        self.gateway.command("gateway", "remove", stays.name)
+        expect("offline", stays)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import unittest
 
 from tests.system.gateway.described_http import Client
 from tests.system.gateway.gateway_fixture import GatewayTest
+from tests.system.gateway.mqtt_device import Device
 from tests.system.support.processes import wait_for
 
 PROGRAM = """
@@ -61,8 +62,16 @@ class Hooks(GatewayTest):
         refusal = self.provider.request("POST", self.path, b"", {"Content-Length": str(26 << 20)}, 413)
         self.assertIn("25 MiB", refusal.json["detail"])
 
+    def test_a_route_to_a_closed_type_is_refused_and_not_lost(self):
+        routes = "--route", "good/+=events/provider/{2}", "--route", "bad/+=events/provider/{2}:Typo"
+        device = Device(self.gateway.ports["mqtt"], self.add_account(*routes, allow="events"))
+        self.addCleanup(device.close)
+        self.assertRaisesRegex(AssertionError, "correct --route", device.publish, "bad/x", b"[1]")
+        device.publish("good/x", b"[1, 2]")
+        wait_for("the event", lambda: self.owner.request("GET", "/v1/queries/events/provider/x/seen").json)
+
     def test_providers_verify_it_with_a_parameter_and_with_get_if_that_is_enabled(self):
-        self.assertEqual(self.verify("POST", "?validationToken=a%3A+b%0A%C3%A9"), "a: b\né")
+        self.assertEqual(self.verify("POST", "?id=1&id=%&validationToken=a%3A+b%0A%C3%A9"), "a: b\né")
         self.assertIn("--get", self.provider.request("GET", self.path, status=405).json["detail"])
         self.save_hook("--get")
         self.assertEqual(self.verify("GET", "?hub.mode=subscribe&hub.challenge=1158201444"), "GET1158201444")

@@ -79,6 +79,8 @@ class Example(unittest.TestCase):
         self.addCleanup(late.close)
         late.subscribe("rooms/#")
         self.assertEqual(late.read(), [("rooms/hall/target", devices[0].received[-1].encode())])
+        shown = cluster.gateway_command(cluster.standbys()[0], "devices")
+        self.assertEqual({each["name"] for each in shown if "unread_bytes" in each}, {"control", *rooms})
         print(f"{KILLS} kills, {sum(len(each.answered) for each in devices)} readings and as many commands")
 
 

@@ -2,6 +2,7 @@
 
 import itertools
 import queue
+import shutil
 import socket
 import subprocess
 import unittest
@@ -112,6 +113,17 @@ class Topics(MqttTest):
         self.publish_and_wait(b"", retain=True)
         self.gateway.restart()
         self.assertEqual(self.read_to_end(self.subscriber(self.dash, self.all, "end")), [])
+
+    def test_a_backup_restores_the_retained_messages(self):
+        self.publish_and_wait(b"old", b"new", retain=True)
+        key, backup = (self.node.directory / f"{self.site}.{kind}" for kind in ("key", "backup"))
+        self.node.signet("encryption", "new-key", key)
+        self.gateway.command("gateway", "backup", backup, "--passphrase-file", key)
+        self.gateway.shut_down()
+        shutil.rmtree(self.node.home / "gateway")
+        self.gateway.command("gateway", "restore", backup, "--passphrase-file", key)
+        self.gateway.start()
+        self.assertEqual(self.read_to_end(self.subscriber(self.dash, self.all, "end")), [(self.topic, b"new")])
 
     def test_shared_work_goes_to_the_member_that_is_online(self):
         for client_id in "abc":

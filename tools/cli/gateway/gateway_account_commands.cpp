@@ -70,6 +70,8 @@ status add_account(const account_command_flags& flags, const common_flags& commo
   const auto& files = editor->files;
   const auto who =
       check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
+        if (left)
+          gateway::revoke_earlier_certificates(*settings);
         return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
       });
   if (!who)
@@ -182,7 +184,9 @@ status remove_account(const account_command_flags& flags, const common_flags& co
 /// As their options take them.
 std::map<std::string, std::vector<std::string>> describe_rules(const account_settings& of) {
   std::map<std::string, std::vector<std::string>> out{
-      {"publish", of.publish}, {"subscribe", of.subscribe}, {"publisher", of.publishers}, {"revoke", of.revoked}};
+      {"publish", of.publish}, {"subscribe", of.subscribe}, {"publisher", of.publishers}};
+  for (const auto& each : of.revoked)
+    out["revoke"].push_back("0x" + each);
   for (const auto& each : of.routes)
     out["route"].push_back(each.filter + "=" + each.peer + "/" + each.actor + ":" + each.type);
   return out;

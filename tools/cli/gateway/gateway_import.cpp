@@ -96,6 +96,8 @@ private:
       if (!settings)
         return std::unexpected(at_place(each.row.place, settings.error()));
       each.settings = std::move(*settings);
+      if (each.identity)
+        gateway::revoke_earlier_certificates(each.settings);
       each.settings.permalink = owner_.permalinks.at(each.row.name).hex();
     }
     return {};

@@ -20,7 +20,11 @@ const std::map<std::string, void (*)(account_settings&)>& clearable_settings() {
       {"route", [](account_settings& of) { of.routes.clear(); }},
       {"publisher", [](account_settings& of) { of.publishers.clear(); }},
       {"old-password", [](account_settings& of) { of.old_password_hash.reset(); }},
-      {"revoke", [](account_settings& of) { of.revoked.clear(); }},
+      {"revoke",
+       [](account_settings& of) {
+         of.revoked.clear();
+         of.revoked_before_s.reset();
+       }},
       {"at-most-once", [](account_settings& of) { of.at_most_once = false; }},
       {"callbacks", [](account_settings& of) { of.callbacks.reset(); }},
       {"max-delivery", [](account_settings& of) { of.max_delivery_bytes = 0; }},
@@ -138,9 +142,10 @@ status apply_bot_flags(const account_flags& flags, const known_names& owner, acc
 status revoke_certificates(const std::vector<std::string>& serials, account_settings& of) {
   for (const auto& each : serials) {
     const auto serial = gateway::parse_serial_number(each);
-    if (!serial)
-      return fail(ec::configuration, "--revoke takes a serial number in hexadecimal, as signet gateway devices or "
-                                     "openssl x509 -noout -serial -in FILE prints it");
+    const bool may_be_decimal = each.size() > 1 && each.find_first_not_of("0123456789") == std::string::npos;
+    if (!serial || may_be_decimal)
+      return fail(ec::configuration, "--revoke takes a serial number in hexadecimal, such as 0x1000; signet gateway "
+                                     "devices and openssl x509 -noout -serial -in FILE print it in a form that works");
     add_missing_values({*serial}, of.revoked);
   }
   return {};
@@ -242,8 +247,9 @@ void add_account_options(CLI::App& command, account_flags& into) {
 }
 
 void add_change_options(CLI::App& command, account_flags& into) {
-  add_repeatable_option(command, "--revoke", into.revoked, "SERIAL",
-                        "Refuse the client certificate with this serial number, and close its connections");
+  add_repeatable_option(
+      command, "--revoke", into.revoked, "SERIAL",
+      "Refuse the client certificate with this serial number, such as 0x1000, and close its connections");
   add_repeatable_option(command, "--clear", into.clear, "SETTING",
                         "First reset allow, send, receive, ignore, publish, subscribe, route, publisher, webhook, "
                         "callbacks, max-delivery, old-password or revoke")

@@ -24,13 +24,6 @@ struct member_flags {
   std::map<std::string, std::string> limits;
 };
 
-std::string size_text(std::uint64_t count) {
-  for (const auto& [shift, unit] : {std::pair{30, "GiB"}, {20, "MiB"}, {10, "KiB"}})
-    if (count >> shift != 0)
-      return fmt::format("{:.1f} {}", static_cast<double>(count) / static_cast<double>(1 << shift), unit);
-  return std::to_string(count) + " B";
-}
-
 result<std::uint64_t> read_quota(const std::string& text) {
   if (text == "unlimited" || text == "default")
     return text == "default" ? 0 : quotas::unlimited;
