@@ -39,7 +39,9 @@ def python_attributes(body: list[ast.stmt], lines: list[str]) -> Iterator[str]:
 def python_members(of: ast.ClassDef, lines: list[str]) -> Iterator[str]:
     yield from python_attributes(of.body, lines)
     for node in of.body:
-        if not isinstance(node, Function) or any(isinstance(each, ast.Attribute) for each in node.decorator_list):
+        if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) or any(
+            isinstance(each, ast.Attribute) for each in node.decorator_list
+        ):
             continue
         if node.name == "__init__" and of.name in ("Bot", "CallFailed", "World"):  # programs construct only these
             yield python_function(node).replace("__init__", of.name).removesuffix(" -> None")
@@ -59,7 +61,7 @@ def python_definition(file: pathlib.Path, name: str) -> Iterator[str]:
             )
             if members := "\n\n".join(python_members(node, source.splitlines())):
                 yield f"```text\n{members}\n```"
-        elif isinstance(node, Function) and node.name == name:
+        elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and node.name == name:
             yield f"```text\n{python_function(node)}\n```"
         elif isinstance(node, ast.Assign) and name in re.findall(r"\w+", ast.unparse(node.targets[0])):
             yield f"```text\n{ast.unparse(node)}\n```"
