@@ -20,7 +20,7 @@ BUILT_ELSEWHERE = {
     "tools/bench/commit_probe.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/comparison/mirrors/mirror.cpp": "tools/bench/CMakeLists.txt",
     "tools/bench/gateway_load.cpp": "tools/bench/gateway",
-    "tools/bench/topic_readers.cpp": "tools/bench/topics",
+    "tools/bench/topic_readers/main.cpp": "tools/bench/topics",
     "tools/bench/jetstream_load/main.cpp": "tools/bench/comparison/clusters.py",
     "tools/bench/slow_flushes/main.cpp": "tools/bench/comparison/slow_flushes.py",
 }

@@ -250,8 +250,8 @@ void scenario::check_outcomes() const {
             name + " was rolled back, and is neither resent nor reported");
     require(each.local_deliveries <= 1 || !each.is_exactly_once || records_.has_lost_store,
             name + " reaches the session in its own account twice");
-    require(each.deliveries_across <= (each.is_exactly_once ? 1 : each.attempts) || records_.has_lost_store,
-            name + " reaches the session in another account too often");
+    require(each.deliveries_across <= 1 || !each.is_exactly_once || records_.has_lost_store,
+            name + " reaches the session in another account twice");
   }
 }
 

@@ -37,7 +37,7 @@ test('an argument that would be ignored or misread fails the turn', async () => 
 test('a declaration that would be ignored or misread throws', () => {
   const bot = new Bot('subject')
   assert.throws(() => new Bot('subject', { attempts_max: 1 } as never), /options of a bot/)
-  assert.throws(() => bot.actorKind('a', { open_to: ['shop'] } as never), /openTo, openToClients, attempts/)
+  assert.throws(() => bot.actorKind('a', { open_to: ['shop'] } as never), /openTo, openToClients, version/)
   assert.throws(() => bot.actorKind('a', { openTo: 'shop' as never }), /must be an array/)
   assert.throws(() => bot.on('text', () => {}, { retry_ms: 1 } as never), /retryFor/)
   assert.throws(() => bot.on('text', function* () {}), /not a generator/)

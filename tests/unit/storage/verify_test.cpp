@@ -1,6 +1,7 @@
 // Damage of every kind, and whether verify finds it. SIGNET_DAMAGES sets how many random damages of each kind are tried.
 #include "storage/verification/verify.hpp"
 
+#include "messages/entries/subjects.hpp"
 #include "storage/replica/store.hpp"
 #include "storage/inspection/describe.hpp"
 #include "tests/support/bot_turns.hpp"
@@ -197,6 +198,17 @@ struct sample {
     world.apply(batch_entry(world.batch(late, bot.id()).serialised));
     auto letter = set_aside(turn_of(late.id(), 1, message_at(read_inbox_head(world.txn(), bot.id()))));
     letter.letter = {letter_kind::turn, late.id()};
+    auto edit = turn_of(id_of_actor("day/2"), 1, {.what = bot_cause::kind::timer, .timer = timers::operator_order{{}, false}, .seal = {}});
+    edit.mail = {{bot.id(), "day/2", {}, {}}};
+    world.apply(bot_committed_entry(bot.id(), 0, {&edit, 1}, {}));
+    auto backend = world.join();
+    world.apply(batch_entry(world.batch(backend, bot.id()).serialised));
+    auto request = turn_of(backend.id(), 1, message_at(read_inbox_head(world.txn(), bot.id())));
+    request.rows = {encode(subject_mark{must(subject_id(backend.id(), "customer"))})};
+    world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&request, 1}, {}));
+    watch_grant grant{late.id(), wall_ms{value(world.now) + 60'000}, 1, alice.device(), {}, "echo", true};
+    grant.signature = alice.sign.sign(label::grant, grant_content(world.cluster, grant));
+    world.apply(watch_granted_entry(grant));
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&letter, 1}, {}));
     world.apply(retention_entry({.what = kind::person, .node = "a", .who = guest.id()}));  // it waits for the open invocation
   }

@@ -3,6 +3,7 @@
 #include "messages/entries/entries.hpp"
 #include "messages/envelope/saved_text.hpp"
 #include "messages/util/bounded_input.hpp"
+#include "messages/util/json_input.hpp"
 #include "tools/cli/bots/bot_asking.hpp"
 #include "tools/cli/bots/bot_commands.hpp"
 
@@ -103,7 +104,7 @@ result<admin::actors::call_request> make_call(const actor_edit_flags& flags, con
 
 int print_call_outcome(const admin::actors::call_progress& call, const common_flags& common) {
   if (common.json) {
-    auto out = nlohmann::json::parse(to_json_text(call));
+    auto out = parse_json(to_json_text(call));
     for (const auto* each : {"bot", "actor", "id", "index"})
       out.erase(each);
     print(out);
