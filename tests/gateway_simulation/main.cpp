@@ -20,17 +20,17 @@ struct known_bug {
 };
 constexpr std::array known_bugs{
     known_bug{"SESSION_RENUMBERS_PACKETS", 39},    // a resumed session starts again with packet id 1
-    known_bug{"REUSED_NUMBER_COUNTS_AS_READ", 48}, // later messages hide an unread one after a restore of the cluster
-    known_bug{"PLACEHOLDER_ACKNOWLEDGES", 34},     // the notice of a missing key acknowledges the message
-    known_bug{"PACKET_LIMIT_IGNORED", 22},         // batches exceed the node's limit
-    known_bug{"TTL_FROM_LOCAL_CLOCK", 14},
-    known_bug{"DAMAGED_ROW_STOPS_ALL", 1},
+    known_bug{"REUSED_NUMBER_COUNTS_AS_READ", 29}, // later messages hide an unread one after a restore of the cluster
+    known_bug{"PLACEHOLDER_ACKNOWLEDGES", 226},    // the notice of a missing key acknowledges the message
+    known_bug{"PACKET_LIMIT_IGNORED", 16},         // batches exceed the node's limit
+    known_bug{"TTL_FROM_LOCAL_CLOCK", 27},
+    known_bug{"DAMAGED_ROW_STOPS_ALL", 16},
     known_bug{"REFUSAL_LOOPS", 1}, // an MQTT 3.1.1 client is disconnected for the same publish for ever
-    known_bug{"DEAD_READER_STALLS_OTHERS", 7},
-    known_bug{"ANSWER_BEFORE_COMMIT", 4},
-    known_bug{"BATCH_OVERTAKES_SAVE", 1},     // a batch does not name the save that records its keys
-    known_bug{"UNCONFIRMED_SAVE_COUNTS", 1},  // a client is answered before the cluster has the save
-    known_bug{"TOPIC_POSITION_NOT_SAVED", 1}, // an account queues the publishes of others again after a restart
+    known_bug{"DEAD_READER_STALLS_OTHERS", 3},
+    known_bug{"ANSWER_BEFORE_COMMIT", 1},
+    known_bug{"BATCH_OVERTAKES_SAVE", 488},    // a batch does not name the save that records its keys
+    known_bug{"UNCONFIRMED_SAVE_COUNTS", 27},  // a client is answered before the cluster has the save
+    known_bug{"TOPIC_POSITION_NOT_SAVED", 21}, // an account queues the publishes of others again after a restart
 };
 
 /// Keys, nonces and session tokens follow the seed too.

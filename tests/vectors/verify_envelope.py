@@ -470,7 +470,7 @@ class Judge:
             self.same("hash " + case["label"], case["hash"],
                       blake(case["label"], bytes.fromhex(case["content"])).hex())
             seen.add(case["label"])
-        self.same("number of labels", 32, len(seen))
+        self.same("number of labels", 33, len(seen))
         for one in seen:
             self.same("labels that begin with " + one, [one], [other for other in seen if other.startswith(one)])
 
