@@ -138,6 +138,8 @@ class Watching(Watchers):
         self.assertEqual(carol.subscribe(["signet/v1/#", "#", STATUS + "/#", "signet/v1/outbox", "$SYS/#"]), [0xA2, 0xA2, 0xA2, 0x87, 0xA2])
         for topic in (STATUS, METRICS, "signet/v1/inbox"):
             self.assertEqual(carol.request(topic, b'{"do":"transfer"}')["code"], 0x87, topic)
+        carol.subscribe(["signet/v1/admin"])
+        self.assertIn("not_authorized", str(carol.ask_desk("signet/v1/admin", b'{"do":"transfer"}', path="/cluster")))
 
     def test_a_revoked_watcher_is_told_and_refused_and_may_be_granted_again(self):
         carol = self.watcher()

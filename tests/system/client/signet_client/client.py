@@ -18,6 +18,7 @@ READERS, SIGNAL = "signet/v1/readers", "signet/v1/signal"
 FILE, OBJECT, ACCOUNT = "signet/v1/file", "signet/v1/object", "signet/v1/account"
 QUERY = "signet/v1/query"
 DESKS = (READERS, SIGNAL, FILE, OBJECT, ACCOUNT, QUERY)
+ADMIN = "signet/v1/admin"
 ROLES = (RECEIPTS, SESSION, IDENTITY, INBOX)
 
 
@@ -164,7 +165,7 @@ class Client:
         elif topic == IDENTITY:
             answer = capnp.decode(envelope.IDENTITY_ANSWER, payload)
             self.answers[answer["correlation"]] = answer
-        elif topic in DESKS:
+        elif topic in (*DESKS, ADMIN):
             line, _, rest = payload.partition(b"\n")
             answer = json.loads(line) | ({"bytes": rest} if rest else {})
             self.answers[answer.pop("id", None)] = answer
