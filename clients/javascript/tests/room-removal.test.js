@@ -2,12 +2,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { memoryStore } from 'signet-client'
+import { noteType } from '../src/box.js'
 import { GroupPosts } from '../src/groups/group-posts.js'
+import { Posts } from '../src/groups/posts.js'
 import { Unconfirmed } from '../src/groups/unconfirmed.js'
 import { Upkeep } from '../src/groups/upkeep.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { replaceRoomBot, start } from './restores.js'
 import { next, until } from './support.js'
+
+/** As if retention had deleted the room's notices of versions. */
+function dropNotices(t) {
+  const { take } = Posts.prototype
+  t.mock.method(Posts.prototype, 'take', async function (said, facts) {
+    if (said.signed) await take.call(this, said, facts)
+  })
+}
 
 test('a group works again after its bot was removed and deployed again', async (t) => {
   const { node, open } = await start(t)
@@ -29,7 +39,38 @@ test('a group works again after its bot was removed and deployed again', async (
   assert.deepEqual(texts(anna), ['hello', ...batch, 'last'])
 })
 
-test('the author is told of a post that was deleted with the bot, and of no other', async (t) => {
+for (const author of ['online', 'offline']) {
+  test(`the posts that were deleted with the bot are sent again in order, and no others, if their author is ${author}`, async (t) => {
+    const { node, open, errors } = await start(t)
+    const store = memoryStore()
+    const owner = await open({ marks: false })
+    let anna = await open({ store, marks: false })
+    const { id } = await owner.createGroup('Care', [anna.permalink])
+    await until(() => anna.groups.length === 1)
+    // In the other case, the deleted posts are the first of the group.
+    const earlier = author === 'online' ? ['forwarded'] : []
+    for (const text of earlier) await anna.send(id, text).then(() => has(anna, text))
+    await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
+    for (const text of ['first', 'second']) await anna.send(id, text)
+    if (author === 'offline') await anna.close()
+    await replaceRoomBot(node)
+    const postAgain = t.mock.method(GroupPosts.prototype, 'postAgain').mock
+    await owner.send(id, 'repaired')
+    await has(owner, 'repaired')
+    if (author === 'offline') anna = await open({ store, marks: false })
+    for (const each of [owner, anna]) {
+      await Promise.all([has(each, 'second'), has(each, 'repaired')])
+      assert.deepEqual(
+        texts(each, id).filter((text) => text !== 'repaired'),
+        [...earlier, 'first', 'second']
+      )
+    }
+    assert.equal(postAgain.calls.filter((call) => call.arguments[0].type !== noteType).length, 3)
+    assert.deepEqual(errors, [])
+  })
+}
+
+test('an author who has missed the return of the room is told of a deleted post, and of no other', async (t) => {
   const { node, open, errors } = await start(t)
   const [owner, anna] = [await open({ marks: false }), await open({ marks: false })]
   const { id } = await owner.createGroup('Care', [anna.permalink])
@@ -45,6 +86,7 @@ test('the author is told of a post that was deleted with the bot, and of no othe
   await node.run(['bot', 'pause', 'room', '--data', node.path('data')])
   const deleted = await anna.send(id, 'deleted', { tag: 'deleted' })
   await replaceRoomBot(node)
+  dropNotices(t)
   await owner.send(id, 'repaired')
   await has(anna, 'repaired')
   await anna.send(id, 'last')
@@ -138,6 +180,7 @@ test('an unsend that was deleted with the bot is repeated although its author po
   await sent.takeBack()
   await anna.send(id, 'deleted after the unsend')
   await replaceRoomBot(node)
+  dropNotices(t)
   await owner.send(id, 'repaired')
   await until(() => texts(owner).join() === 'repaired')
 })

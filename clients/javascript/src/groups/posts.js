@@ -56,7 +56,7 @@ export class Posts {
 
   /** Takes a post, or the room's notice of a new version. @param {any} said @param {Facts} facts of the room's message */
   async take({ room: id, signed, number: text, version = 0 }, { from: bot, index, position }) {
-    const { state, self, records, inbox } = this.#parts
+    const { state, self, records, inbox, unconfirmed } = this.#parts
     if ((records.botOf(id) ?? bot) !== bot) return
     if (!signed || version > (records.find(id)?.versions.length ?? 0)) await this.#readRecord(id, bot)
     const number = attempt(() => Number(text)) ?? NaN
@@ -69,6 +69,8 @@ export class Posts {
       const what = `The room of a group has reached post ${number}, and some posts after ${last} are missing`
       this.#parts.report(new SignetError('withheld', what, { group: id }))
     }
+    // A room that has forwarded no post announces a version again: it has lost its state, and a member has brought the record back.
+    if (!signed && number === 0 && version <= stored?.version) unconfirmed.repeatDeleted(id, index, true)
     state.set({ [`post/${id}`]: { number, version } })
     if (signed) await this.#openOrHold({ id, signed, number, bot, index, position, at: inbox.begun, version })
   }
@@ -228,7 +230,7 @@ export class Posts {
         throw new SignetError('moved', 'The post was sent to another group')
       if (!wasHeld) {
         this.#noteArrival(outside)
-        unconfirmed.repeatDeletedUnsends(id, entry.index)
+        unconfirmed.repeatDeleted(id, entry.index, false)
       }
       return { entry, outside, say, box: unbase64(say.text) }
     } catch (/** @type {any} */ cause) {

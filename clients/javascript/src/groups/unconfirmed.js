@@ -11,7 +11,6 @@ const repeatsMax = 8
 
 /** The posts of a batch share a log index, so `n` orders them. @param {string} group @param {Place} place */
 const keyOf = (group, { link, index, n }) => `unconfirmed/${group}/${sortable(index)}.${sortable(n)} ${link}`
-const groupOf = (/** @type {string} */ name) => name.slice(0, name.lastIndexOf('/'))
 /** @param {{ isQuiet?: boolean, body: string }} draft */
 const isUnsend = ({ isQuiet, body }) => isQuiet && readLine(unbase64(body)).fields.what === 'back'
 
@@ -30,8 +29,8 @@ const repeating = (draft, link) =>
  * The cluster accepts a post before the room has seen it. A room refuses it if it lacks the post's version, as after a restore of the
  * cluster or a removal of its bot. So a post is kept until it comes back, under `unconfirmed/ID/INDEX.N LINK`: {draft, isRefused, hadArrived}.
  *
- * A refused post is sent again once the room has the record. `resentPost/LINK` has a post that was resent after a restore, until the
- * cluster has said which members it knows.
+ * A refused post is sent again once the room has the record, and one that was deleted with the bot counts as refused. `resentPost/LINK`
+ * has a post that was resent after a restore, until the cluster has said which members it knows.
  */
 export class Unconfirmed {
   static uses = /** @type {const} */ ([
@@ -54,6 +53,11 @@ export class Unconfirmed {
   /** @param {import('./groups.js').GroupParts<typeof Unconfirmed.uses>} parts */
   constructor(parts) {
     this.#parts = parts
+  }
+
+  /** The key of a post's row, if it has one. @param {string} link */
+  #find(link) {
+    return this.#parts.state.keysUnder('unconfirmed/').find((key) => key.endsWith(` ${link}`))
   }
 
   /** @param {any} message of the outbox @param {Place} place */
@@ -80,7 +84,7 @@ export class Unconfirmed {
     if (!hasMoved) return
     const { link } = place
     const key = keyOf(group, place)
-    const earlier = state.keysUnder(`unconfirmed/${group}/`).find((each) => each.endsWith(message.link)) ?? key
+    const earlier = this.#find(message.link) ?? key
     const isRepeatable = (!isQuiet || isUnsend(message)) && !isErased && !resends.has(message.link)
     const { draft, hadArrived } = state.get(earlier) ?? { draft: isRepeatable && draftFrom(message), hadArrived: true }
     state.set({ [earlier]: null })
@@ -121,8 +125,8 @@ export class Unconfirmed {
   }
 
   /**
-   * One of this device's posts has come back. An earlier one without a refusal was deleted: with the bot, or from this inbox after
-   * the room had forwarded it. Sending it again could duplicate it, so the application decides. An unsend is safe to repeat.
+   * One of this device's posts has come back. An earlier one without a refusal was deleted, most likely from this inbox after the room
+   * had forwarded it. Sending it again could show it to later members, so the application decides. An unsend is safe to repeat.
    * @param {Facts} post
    */
   confirm({ group, link }) {
@@ -141,50 +145,43 @@ export class Unconfirmed {
     }
   }
 
-  /**
-   * The room has forwarded a post of any member. It handles posts in log order, so an earlier unsend that has neither come back nor been
-   * refused was deleted with the bot.
-   * @param {string} group @param {number} postIndex The log index of the post, not that of the room's message.
-   */
-  repeatDeletedUnsends(group, postIndex) {
-    const { state, records, groupPosts } = this.#parts
-    for (const [name, { draft, isRefused }] of state.under(`unconfirmed/${group}/`)) {
-      if (!(parseInt(name, 10) < postIndex)) return
-      if (isRefused || !draft || !isUnsend(draft) || !records.isMember(group)) continue
-      state.set({ [`unconfirmed/${group}/${name}`]: null })
-      groupPosts.postAgain(draft)
-    }
+  /** @param {string} id @param {(name: string, draft: any) => boolean} isLost */
+  #markRefused(id, isLost) {
+    const { state, upkeep } = this.#parts
+    const lost = state.under(`unconfirmed/${id}/`).filter(([name, { draft }]) => isLost(name, draft))
+    for (const [name, row] of lost) state.set({ [`unconfirmed/${id}/${name}`]: { ...row, isRefused: true } })
+    if (lost.length > 0) upkeep.start(id)
   }
 
-  /** Returns whether the refusal concerns only the client. @param {Facts} facts of a refusal by a room bot @param {boolean} namesGroup */
+  /**
+   * The room has handled a message of any member. An earlier post that has not come back was deleted with the bot if the room is new.
+   * Otherwise it may only be late, so just the unsends are repeated, which does no harm.
+   * @param {string} id @param {number} index of that message in the log @param {boolean} isRoomNew
+   */
+  repeatDeleted(id, index, isRoomNew) {
+    if (!this.#parts.records.isMember(id)) return
+    this.#markRefused(id, (name, draft) => parseInt(name, 10) < index && (isRoomNew || (draft && isUnsend(draft))))
+  }
+
+  /**
+   * The room handles the posts of a device in order. Those before a refused one were refused too, or deleted with the bot, but later ones
+   * may follow the record's return and must not be repeated. Returns whether the refusal concerns only the client.
+   * @param {Facts} facts of a refusal by a room bot @param {boolean} namesGroup
+   */
   async takeRefusal({ from, replyTo }, namesGroup) {
-    const { state, sender, history, upkeep } = this.#parts
+    const { records, sender, history } = this.#parts
     // The refusal can overtake the receipt of its post, most likely when that is sent again after a crash.
-    if (!state.keysUnder('unconfirmed/').some((key) => key.endsWith(replyTo))) await sender.whenIdle(receiptMsMax)
-    const rows = replyTo ? this.#markRefused(from, replyTo) : []
-    for (const id of new Set(rows.map(([name]) => groupOf(name)))) upkeep.start(id)
+    if (!this.#find(replyTo)) await sender.whenIdle(receiptMsMax)
+    const [, id, refused] = /^unconfirmed\/(.+)\/(.+)$/.exec(this.#find(replyTo) ?? '') ?? []
+    const isOfPost = Boolean(id) && records.botOf(id) === from
+    if (isOfPost) this.#markRefused(id, (name) => name <= refused)
     // Every device of the author gets the refusal. It is a message only if the person also writes to that bot directly.
-    return namesGroup || rows.length > 0 || !(await history.chats()).some(({ chat }) => chat === from)
+    return namesGroup || isOfPost || !(await history.chats()).some(({ chat }) => chat === from)
   }
 
   /** @param {string} id */
   hasRefused(id) {
     return this.#parts.state.under(`unconfirmed/${id}/`).some(([, { isRefused }]) => isRefused)
-  }
-
-  /**
-   * The room handles the posts of a device in order. Those before a refused one were refused too, or deleted with the bot, but later ones
-   * may follow the record's return and must not be repeated. Returns all refused rows of the bot.
-   * @param {string} bot @param {string} link of the refused post
-   */
-  #markRefused(bot, link) {
-    const { state, records } = this.#parts
-    const rows = state.under('unconfirmed/').filter(([name]) => records.botOf(groupOf(name)) === bot)
-    const [named] = rows.find(([name]) => name.endsWith(link)) ?? []
-    const isCovered = (/** @type {string} */ name) => named && name <= named && groupOf(name) === groupOf(named)
-    for (const [name, row] of rows)
-      if (!row.isRefused && isCovered(name)) state.set({ [`unconfirmed/${name}`]: { ...row, isRefused: true } })
-    return rows.filter(([name, { isRefused }]) => isRefused || isCovered(name))
   }
 
   /** The room has the record that this device has. @param {string} id */
