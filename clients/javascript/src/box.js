@@ -17,6 +17,7 @@ export const noteType = 'signet.note'
 export const readsBoxes = 1
 export const readsNotes = 2
 export const readsCharters = 4
+export const readsRecords = 8
 /** For an unused invitation, the bits above these hold its lifetime in minutes. */
 export const readsFlagBits = 8
 

@@ -1,4 +1,4 @@
-import { readReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
+import { readReader, readsBoxes, readsCharters, readsFlagBits, readsNotes, readsRecords } from './box.js'
 import { base64, unbase64, unhex } from './crypto.js'
 import { SignetError } from './errors.js'
 import { dayMs, inTurn, isHexId, textOf } from './values.js'
@@ -106,6 +106,20 @@ export class Readers {
   isExpired(record) {
     const expiry = this.expiryOf(record)
     return expiry !== undefined && expiry <= this.#parts.clock.reached
+  }
+
+  /** Whether this person has another device whose messenger does not know the records of groups. @param {string} who */
+  hasOlderMessenger(who) {
+    const { directory, self } = this.#parts
+    const { records = {}, isAbsent } = this.#rowOf(who)
+    const { devices, paper } = directory.known(who)
+    // A recovery key and an unused invitation have the flags of the app that has made them.
+    const isOlder = (/** @type {string} */ device) =>
+      (records[device]?.reads & (readsNotes | readsRecords)) === readsNotes &&
+      device !== paper &&
+      device !== self.key &&
+      this.expiryOf(records[device]) === undefined
+    return !isAbsent && devices.some(isOlder)
   }
 
   /** Whether all devices of this person may have deleted their announced keys. @param {string} who */

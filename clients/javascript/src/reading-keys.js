@@ -1,4 +1,4 @@
-import { makeReader, readsBoxes, readsCharters, readsFlagBits, readsNotes } from './box.js'
+import { makeReader, readsBoxes, readsCharters, readsFlagBits, readsNotes, readsRecords } from './box.js'
 import { earliest, hasPassed } from './clock.js'
 import { base64, hex, readingPair, unhex } from './crypto.js'
 import { dayMs, inTurn, isSameJson } from './values.js'
@@ -45,7 +45,7 @@ export class ReadingKeys {
   /** The capability flags that this device announces. */
   get reads() {
     const { privacy, messenger } = this.#parts.options
-    return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes | readsCharters : 0)
+    return privacy === 'off' ? 0 : readsBoxes | (messenger ? readsNotes | readsCharters | readsRecords : 0)
   }
 
   /** The retired keys, which may be given to a new device. It never includes a key that senders still encrypt to. */

@@ -4,6 +4,7 @@ import { copyFileSync, readFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { Signet, memoryStore } from 'signet-client'
 import { fileStore } from '../src/file-store.js'
+import { links } from './admins-support.js'
 import { has, rowsOf, texts } from './messengers.js'
 import { Node, peopleAt, until } from './support.js'
 
@@ -74,3 +75,57 @@ for (const release of ['0.3.0', '0.4.0']) {
     assert.deepEqual([friend.groups[0].name, friend.groups[0].admins], [name, [me.permalink]])
   })
 }
+
+/** Stale has missed two changes of the admins and of the name, and Middle the second one. Stale converts the group. */
+async function convertStale(t) {
+  const openAt = peopleAt(t, node, { messenger: true, marks: false })
+  const errors = []
+  const open = async (store = memoryStore()) =>
+    Object.assign(await openAt({ store }), { store }).on('error', (error) => errors.push(error))
+  const people = await Promise.all([1, 2, 3, 4, 5].map(() => open()))
+  await Promise.all(people.map((each) => each.close()))
+  const [ann, stale, middle, cat, dan] = people
+  const id = `${ann.permalink}/${'ab'.repeat(16)}`
+  const roster = { name: 'First', bot, counts: Object.fromEntries(people.map(({ permalink }) => [permalink, 1])) }
+  const knowledge = [
+    { who: stale, promoted: [], name: '' },
+    { who: middle, promoted: [cat], name: 'Second' },
+    { who: ann, promoted: [dan], name: 'Third' }
+  ]
+  for (const [renamed, { who, promoted, name }] of knowledge.entries()) {
+    const chain = [{ number: renamed + 1, admins: links(ann, stale, middle, ...promoted), successors: [] }]
+    await who.store.write({
+      [`group/${id}`]: JSON.stringify(roster),
+      [`charter/${id}`]: JSON.stringify({ chain, name, renamed })
+    })
+  }
+  const converter = await open(stale.store)
+  await converter.send(id, 'converted')
+  const view = () => [converter.groups[0].name, converter.groups[0].admins.toSorted()]
+  assert.deepEqual(view(), ['First', links(ann, stale, middle).sort()])
+  /** Resolves when this admin has compared the record with what they knew, and the converter has the result. */
+  async function compare({ store }) {
+    await open(store)
+    const count = async (prefix) => (await rowsOf(store, prefix)).length
+    await until(async () => (await count('compared/')) === 1 && (await count('change/')) === 0)
+    await converter.catchUp()
+    assert.deepEqual(errors, [])
+  }
+  return { id, ann, middle, cat, dan, converter, compare, view }
+}
+
+for (const order of ['ann, middle', 'middle, ann']) {
+  test(`the latest admins and name replace those of a stale conversion (${order})`, async (t) => {
+    const group = await convertStale(t)
+    const { ann, middle, dan, converter, compare, view } = group
+    for (const name of order.split(', ')) await compare(group[name])
+    assert.deepEqual(view(), ['Third', links(ann, converter, middle, dan).sort()])
+  })
+}
+
+test('what was decided after a stale conversion stays', async (t) => {
+  const { id, ann, middle, cat, dan, converter, compare, view } = await convertStale(t)
+  await converter.changeGroup(id, { promote: links(cat), demote: links(middle), name: 'Chosen' })
+  await compare(ann)
+  assert.deepEqual(view(), ['Chosen', links(ann, converter, cat, dan).sort()])
+})

@@ -247,7 +247,12 @@ for (const [release, expected] of Object.entries(JSON.parse(readFileSync(fixture
         const messages = pagedHistory ? await me.historyPage() : me.history()
         const history = messages.map(({ text, link, chat, isRead, marks }) => ({ text, link, chat, isRead, marks }))
         const contacts = me.contacts.map(({ name }) => name)
-        assert.deepEqual({ permalink, device, pending, contacts, groups, history }, expected)
+        // The other members have that release too.
+        const older = expected.groups.map((group) => ({
+          ...group,
+          olderClients: group.members.filter((who) => who !== permalink)
+        }))
+        assert.deepEqual({ permalink, device, pending, contacts, groups, history }, { ...expected, groups: older })
       } finally {
         await me.close()
       }

@@ -167,3 +167,22 @@ test('a member whom the converting admin does not know is added by an admin who 
   await member.send(id, 'still here')
   await has(converter, 'still here')
 })
+
+test('olderClients lists a member until each of their devices is updated', async (t) => {
+  const { node, openOld, update } = await start(t, '0.4.0')
+  node.deployRooms()
+  const [ann, phone] = await Promise.all([openOld(), openOld()])
+  const laptop = await openOld(undefined, { identity: await phone.addDevice() })
+  await phone.makeRecoveryKey()
+  await phone.addDevice() // This invitation stays unused.
+  await Promise.all([ann, phone, laptop].map((each) => each.close()))
+  const admin = await update(ann)
+  const { id } = await admin.createGroup('Team', links(phone))
+  for (const device of [phone, laptop]) {
+    await admin.send(id, 'please update')
+    assert.deepEqual(admin.groups[0].olderClients, links(phone))
+    await update(device)
+  }
+  await admin.send(id, 'thanks')
+  assert.deepEqual(admin.groups[0].olderClients, [])
+})

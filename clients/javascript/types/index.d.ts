@@ -227,7 +227,7 @@ export interface Group {
   admins: string[]
   /** If there is no admin, the first of these becomes one by calling changeGroup(). */
   successors: string[]
-  /** @deprecated It is always empty. */
+  /** The members with a device of release 0.4.0 or earlier, which cannot post. This device learns of updates when it posts. */
   olderClients: string[]
 }
 

@@ -12,8 +12,9 @@ import { signVersion, successorsMax } from './version.js'
  * @typedef {import('./plan.js').Change} Change
  *
  * `bot`: it creates the group. `wasOffline`: its removals and its name count even if the rest fails. `attempt`: the link of the last
- * version that was signed for it. `key`: by which later posts wait for it.
- * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, attempt?: string, key?: string }} Pending
+ * version that was signed for it. `key`: by which later posts wait for it. `basis`: it corrects a conversion.
+ * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, attempt?: string, key?: string,
+ *   basis?: import('./names.js').Basis }} Pending
  */
 
 const waitForPostsMsMax = 10_000
@@ -204,10 +205,10 @@ export class Changes {
     const record = records.find(id)
     const listed = listedBy(record?.versions ?? [])
     const present = record?.nameKey ? decryptName(namingVersion(record)?.name ?? '', record.nameKey) : undefined
-    const name = change.name === present ? undefined : change.name
+    const name = change.name === present && !change.basis ? undefined : change.name
     if (name === undefined && !change.vouches && isUnchanged(listed, outcome) && isUnchanged(accepted, outcome))
       return undefined
-    return this.submissionOf(id, versionsFor(listed, accepted, outcome, me), outcome.members, name)
+    return this.submissionOf(id, versionsFor(listed, accepted, outcome, me), outcome.members, name, change.basis)
   }
 
   /** @param {string} who */
@@ -228,11 +229,11 @@ export class Changes {
   /**
    * A new name has a new key, which all members get. Otherwise only the new members need one.
    * @param {string} id @param {Partial<import('./version.js').Contents>[]} steps @param {string[]} members @param {string} [name]
-   * @returns {import('./room-requests.js').Submission}
+   * @param {import('./names.js').Basis} [basis] @returns {import('./room-requests.js').Submission}
    */
-  submissionOf(id, steps, members, name) {
+  submissionOf(id, steps, members, name, basis) {
     const record = this.#parts.records.find(id)
-    const renamed = name === undefined ? undefined : encryptName(name)
+    const renamed = name === undefined ? undefined : encryptName(name, basis)
     const at = steps.findIndex(({ vouches }) => vouches)
     const versions = this.sign(id, steps.with(at, { ...steps[at], name: renamed?.encrypted }))
     if (renamed) return { versions, keys: { named: versions[at].link, nameKey: renamed.nameKey, people: members } }

@@ -3,6 +3,7 @@ import { SignetError } from '../errors.js'
 import { runQuery } from '../queries.js'
 import { inParts } from '../values.js'
 import { Membership, acceptedIn, listedBy } from './membership.js'
+import { basisOf } from './names.js'
 import { isIn } from './old-groups.js'
 import { versionsFor } from './plan.js'
 
@@ -10,7 +11,7 @@ import { versionsFor } from './plan.js'
 const obsolete =
   /^(doubt|unverified|refusedCharter|earlyCharters|missedCharter|unprovenChange|leftLate|late|former|droppedChange|unsentRemovals|unannounced|proposal|removing|post\/gap)\/|^(isIntroduced|post\/skipped)$/
 
-/** Durable: `compared/ID`, once this admin has looked for members whom the conversion has omitted. */
+/** Durable: `compared/ID`, once this admin has looked for what the conversion has omitted. */
 export class Conversion {
   static uses = /** @type {const} */ ([
     'attachment',
@@ -86,17 +87,39 @@ export class Conversion {
     const inRoom = new Set([...unconverted, ...accepted.members])
     const remaining = (/** @type {string[]} */ people) =>
       people.filter((who) => (inRoom.has(who) || (list === 'none' && !records.isWhole(id))) && !records.isErased(who))
-    if (records.isWhole(id)) {
-      const everAdded = new Set(done.flatMap(({ add }) => add))
-      const add = remaining(known.members).filter((who) => !everAdded.has(who))
-      if (add.length > 0) changes.add({ group: id, add })
-      return state.set({ [`compared/${id}`]: true })
-    }
     const [members, admins, successors] = [known.members, known.admins, known.successors].map(remaining)
+    if (begun && records.isWhole(id)) return this.#correct(id, begun, members, admins)
     if (admins.length + successors.length === 0) successors.push(me)
     const steps = versionsFor(listedBy(done), accepted, { members, admins, successors }, me)
     if (!begun) steps[0].parts = steps.length
     while (done.length + steps.length < done[0]?.parts) steps.push({ vouches: true, successors })
-    await roomRequests.submitOrDelay(id, changes.submissionOf(id, steps, members, oldGroups.nameOf(id)), what)
+    const submission = changes.submissionOf(id, steps, members, oldGroups.nameOf(id), oldGroups.basisOf(id))
+    await roomRequests.submitOrDelay(id, submission, what)
+  }
+
+  /**
+   * Repeats the changes that this admin knows and the converting one had missed, unless the record has decided on them since.
+   * @param {string} id @param {import('./membership.js').GroupRecord} record
+   * @param {string[]} members whom this device knew, and the room still lists @param {string[]} admins among them
+   */
+  #correct(id, { versions, name: present }, members, admins) {
+    const { changes, oldGroups, records, state } = this.#parts
+    const everAdded = new Set(versions.flatMap(({ add }) => add))
+    const add = members.filter((who) => !everAdded.has(who))
+    const own = oldGroups.basisOf(id)
+    const { charter, renamed } = versions.map(basisOf).findLast(Boolean) ?? own
+    const decisions = versions.slice(versions[0].parts).filter((version) => !basisOf(version))
+    const decided = new Set(decisions.flatMap(({ promote, demote, remove }) => [...promote, ...demote, ...remove]))
+    const listed = records.peopleOf(id).admins
+    const wanted = [...admins.filter((who) => !decided.has(who)), ...listed.filter((who) => decided.has(who))]
+    const hasLaterAdmins = own.charter > charter && wanted.length > 0
+    const hasLaterName = own.renamed > renamed && decisions.every(({ name }) => name === '')
+    const roles = hasLaterAdmins && { promote: wanted, demote: listed.filter((who) => !wanted.includes(who)) }
+    // The new basis keeps an admin who knows less from undoing this.
+    const basis = { charter: Math.max(own.charter, charter), renamed: Math.max(own.renamed, renamed) }
+    if (add.length > 0) changes.add({ group: id, add })
+    if (hasLaterAdmins || hasLaterName)
+      changes.add({ group: id, ...roles, name: hasLaterName ? oldGroups.nameOf(id) : present, basis })
+    state.set({ [`compared/${id}`]: true })
   }
 }

@@ -1,6 +1,6 @@
 // Stored data: the groups of 0.4.0 and earlier, and their changes that are still in the inbox.
 import { hex, unbase64 } from '../crypto.js'
-import { attempt, fingerprintOf, inParts, isGroupId, isHexId, isSameJson, numberOf, sortedByKey } from '../values.js'
+import { attempt, fingerprintOf, inParts, isHexId, numberOf, sortedByKey } from '../values.js'
 import { Membership } from './membership.js'
 import { isGroupName } from './names.js'
 import { ownerOf } from './version.js'
@@ -17,7 +17,7 @@ const entriesIn = (/** @type {Uint8Array} */ bytes) =>
 
 /** Durable: `group/ID`, the roster; `charter/ID`, the admins and a later name. They stay after the conversion, for the posts before it. */
 export class OldGroups {
-  static uses = /** @type {const} */ (['account', 'emit', 'records', 'self', 'state'])
+  static uses = /** @type {const} */ (['records', 'self', 'state'])
 
   #parts
 
@@ -44,6 +44,12 @@ export class OldGroups {
   nameOf(id) {
     const { name, renamed } = this.#charterOf(id)
     return renamed > 0 ? name : (this.find(id)?.name ?? '')
+  }
+
+  /** @param {string} id @returns {import('./names.js').Basis} */
+  basisOf(id) {
+    const { chain, renamed } = this.#charterOf(id)
+    return { charter: chain.at(-1)?.number ?? 0, renamed }
   }
 
   /** @param {string} id @returns {{ admins: string[], successors: string[] }} */
@@ -74,22 +80,12 @@ export class OldGroups {
     return { groups: state.under('group/'), charters: state.under('charter/') }
   }
 
-  /** @param {string} key @param {string} id @param {object} row */
-  #put(key, id, row) {
-    const { state, account, records } = this.#parts
-    if (!isGroupId(id) || isSameJson(row, state.peek(key + id))) return
-    const before = records.show(id)
-    state.set({ [key + id]: row })
-    account.changed()
-    if (!isSameJson(before, records.show(id))) this.#parts.emit('group', records.show(id))
-  }
-
   /** @param {string} id @param {Partial<Roster>} other */
   mergeRoster(id, { name = '', bot = '', counts = {}, cutoffs = {} }) {
     const own = this.find(id) ?? { name, bot, counts: {} }
     const later = Object.entries(counts).filter(([who, count]) => count > (own.counts[who] ?? 0))
     if (later.length === 0 || !isHexId(own.bot)) return
-    this.#put('group/', id, {
+    this.#parts.records.write('group/', id, {
       name: own.name || name,
       bot: own.bot,
       counts: sortedByKey({ ...own.counts, ...Object.fromEntries(later) }),
@@ -100,10 +96,15 @@ export class OldGroups {
   /** @param {string} id @param {{ chain?: any[], name?: string, renamed?: number }} other */
   mergeCharter(id, { chain = [], name = '', renamed = 0 }) {
     const own = this.#charterOf(id)
-    const isLater = chain.at(-1)?.number > (own.chain.at(-1)?.number ?? 0)
-    const isRenamed = renamed > own.renamed && isGroupName(name)
+    const number = chain.at(-1)?.number
+    const isLater = Number.isSafeInteger(number) && number > this.basisOf(id).charter
+    const isRenamed = Number.isSafeInteger(renamed) && renamed > own.renamed && isGroupName(name)
     if (isLater || isRenamed)
-      this.#put('charter/', id, { ...own, ...(isLater && { chain }), ...(isRenamed && { name, renamed }) })
+      this.#parts.records.write('charter/', id, {
+        ...own,
+        ...(isLater && { chain }),
+        ...(isRenamed && { name, renamed })
+      })
   }
 
   /**

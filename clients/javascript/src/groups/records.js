@@ -94,7 +94,7 @@ export class Records {
       isMember: this.isMember(id),
       admins: admins.filter(exists),
       successors: successors.filter(exists),
-      olderClients: []
+      olderClients: members.filter((who) => this.#parts.readers.hasOlderMessenger(who))
     }
   }
 
@@ -106,14 +106,19 @@ export class Records {
 
   /** Stores a record, with the name that one of these keys opens. @param {string} id @param {GroupRecord} record @param {(string | undefined)[]} keys */
   put(id, record, ...keys) {
-    const { state, account } = this.#parts
     for (const nameKey of [record.nameKey, ...keys]) {
       const name = nameKey ? decryptName(namingVersion(record)?.name ?? '', nameKey) : undefined
       if (name !== undefined) record = { ...record, name, nameKey: String(nameKey) }
     }
-    if (isSameJson(record, this.find(id))) return
+    this.write('record/', id, record)
+  }
+
+  /** Stores a row that describes a group, and tells the application what has changed. @param {string} prefix @param {string} id @param {object} row */
+  write(prefix, id, row) {
+    const { state, account } = this.#parts
+    if (!isGroupId(id) || isSameJson(row, state.peek(prefix + id))) return
     const before = this.show(id)
-    state.set({ [`record/${id}`]: record })
+    state.set({ [prefix + id]: row })
     account.changed()
     const after = this.show(id)
     if ((before.isMember || after.isMember) && !isSameJson(before, after)) this.#parts.emit('group', after)
