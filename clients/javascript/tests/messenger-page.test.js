@@ -347,6 +347,16 @@ test('a recovery that has timed out and is repeated adds one device, with a kind
   await page.picture('phone-devices')
 })
 
+test('a second tab leaves its welcome form when the first has signed in', async (t) => {
+  const context = await browser.createBrowserContext()
+  const second = await visit(t, { context })
+  await second.sees('Continue', '#welcome')
+  await person(t, 'Tabea', { context })
+  await second.bringToFront()
+  await second.sees('Tabea', '#me')
+  assert.equal(await second.$eval('#welcome', (form) => form.hidden), true)
+})
+
 test('a photo appears when a page that was loaded offline has connected', async (t) => {
   const [friend, link] = [await colleague(t, 'Ida'), await linkToNode(t)]
   const page = await person(t, 'Ivan', { url: link.page })

@@ -57,6 +57,9 @@ function ask(replacesStore) {
   /** What the last attempt was made with. @type {'code' | 'profile' | undefined} */
   let tried
   at('welcome').hidden = false
+  // All tabs share the store, so this form would replace the account that another tab has opened meanwhile.
+  const signIns = new BroadcastChannel('messenger-sign-in')
+  signIns.onmessage = () => location.reload()
   return new Promise((resolve) => {
     onSubmit('welcome', async (form) => {
       const [code, profile] = [form.code.value.trim(), form.profile.value.trim()]
@@ -67,6 +70,8 @@ function ask(replacesStore) {
       const opening = tried ? openAgain(credentials) : Signet.open({ ...options, ...credentials })
       tried = code ? 'code' : 'profile'
       resolve(await opening)
+      signIns.postMessage('done')
+      signIns.close()
       tell('')
       form.reset()
       form.hidden = true
