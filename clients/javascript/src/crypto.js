@@ -18,7 +18,8 @@ export const hex = (bytes) => encodings.hex(bytes)
 export const unhex = (text) => text === '' ? noBytes : encodings.unhex(text)
 export const base64 = (bytes) => encodings.base64(bytes)
 export const unbase64 = (text) => encodings.unbase64(text)
-export const random = (count) => sodium.randombytes_buf(count)
+/** libsodium has the same source, but calls it once for each byte. */
+export const random = (count) => crypto.getRandomValues(new Uint8Array(count))
 
 export function equal (a, b) {
   if (a.length !== b.length) return false
