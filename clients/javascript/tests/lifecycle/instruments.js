@@ -35,61 +35,24 @@ export function instrumentGlobals() {
   Object.assign(globalThis, { setTimeout: setCountedTimeout, clearTimeout: clearCountedTimeout })
 }
 
-const keyOf = (/** @type {Uint8Array[]} */ ...values) =>
-  values.map((bytes) => Buffer.from(bytes).toString('base64')).join()
-
-/** Returns the results by `keyOf` their arguments. @param {string} name of a pure function of libsodium */
-function memoise(name) {
-  const original = sodium[name]
-  const results = new Map()
-  sodium[name] = (...values) => {
-    const key = keyOf(...values)
-    if (!results.has(key)) results.set(key, original(...values))
-    return results.get(key)
-  }
-  return results
-}
-
-/** Sealed boxes keep their format, and open only with the right key. But they share one ephemeral key, so each recipient costs one key exchange. */
-function shareEphemeralKey() {
-  const ephemeral = sodium.crypto_box_keypair()
-  const nonceOf = (from, to) => sodium.crypto_generichash(sodium.crypto_box_NONCEBYTES, Buffer.concat([from, to]), null)
-  Object.assign(sodium, {
-    crypto_box_seal(bytes, to) {
-      const key = sodium.crypto_box_beforenm(to, ephemeral.privateKey)
-      return Uint8Array.of(
-        ...ephemeral.publicKey,
-        ...sodium.crypto_box_easy_afternm(bytes, nonceOf(ephemeral.publicKey, to), key)
-      )
-    },
-    crypto_box_seal_open(sealed, to, secret) {
-      const from = sealed.subarray(0, sodium.crypto_box_PUBLICKEYBYTES)
-      const key = sodium.crypto_box_beforenm(from, secret)
-      return sodium.crypto_box_open_easy_afternm(sealed.subarray(from.length), nonceOf(from, to), key)
-    }
-  })
-}
-
-/** All devices run in this process, so most operations on the curve have a result that is already known. */
+/** All devices verify the same signatures at every login. Remembering these pure functions halves the CPU time. */
 export async function memoiseSodium() {
   await sodium.ready
-  const pure = [
+  const names = [
+    'crypto_sign_verify_detached',
     'crypto_sign_ed25519_pk_to_curve25519',
     'crypto_sign_seed_keypair',
-    'crypto_scalarmult_base',
-    'crypto_box_beforenm'
+    'crypto_scalarmult_base'
   ]
-  for (const name of pure) memoise(name)
-  const verified = memoise('crypto_sign_verify_detached')
-  const sign = sodium.crypto_sign_detached
-  Object.assign(sodium, {
-    crypto_sign_detached(bytes, privateKey) {
-      const signature = sign(bytes, privateKey)
-      verified.set(keyOf(signature, bytes, privateKey.subarray(sodium.crypto_sign_SEEDBYTES)), true)
-      return signature
+  for (const name of names) {
+    const original = sodium[name]
+    const results = new Map()
+    sodium[name] = (...values) => {
+      const key = values.map((bytes) => Buffer.from(bytes).toString('base64')).join()
+      if (!results.has(key)) results.set(key, original(...values))
+      return results.get(key)
     }
-  })
-  shareEphemeralKey()
+  }
 }
 
 function instrumentConnection({ prototype }) {
