@@ -17,6 +17,11 @@ std::optional<bytes> replicated_value(storage::table_ref where, std::optional<by
   return where.slot == table::lanes.slot ? replicated_lane(*row) : to_bytes(*row);
 }
 
+/// topic_log.hpp describes these rows.
+bool holds_shared_publishes(std::uint8_t slot, bytes_view key) {
+  return slot == table::topics.slot && key.size() > account_id::size;
+}
+
 } // namespace
 
 result<slot_owners> load_state(state_link& link, const row_codec& codec, std::optional<std::uint64_t> epoch,
@@ -87,8 +92,10 @@ gateway_update cluster_replica::update(gateway_update::kind what) const {
   return {.what = what, .gateway = codec_.gateway(), .epoch = claimed_.epoch};
 }
 
+/// To redact a replaced row, a node rewrites the entry that holds it. Many publishes therefore get an entry of their
+/// own, apart from the positions and deliveries that the next save replaces.
 std::vector<gateway_update> cluster_replica::encode_changes() {
-  constexpr std::size_t update_bytes_max = 384 << 10, row_overhead_bytes = 96;
+  constexpr std::size_t update_bytes_max = 384 << 10, row_overhead_bytes = 96, mixed_bytes_max = 32 << 10;
   std::vector<gateway_update> out;
   std::size_t size_bytes = 0;
   const auto with_room = [&](std::size_t value_bytes) -> gateway_update& {
@@ -100,18 +107,24 @@ std::vector<gateway_update> cluster_replica::encode_changes() {
     }
     return out.back();
   };
+  std::vector<gateway_row> publishes, others;
   for (auto& [place, content] : std::exchange(changed_, {})) {
     const auto& [slot, key] = place;
     const auto found = owners_.find(account_of_row(all_tables.at(slot), key));
     const auto owner = found == owners_.end() ? permalink{} : found->second;
-    std::vector<gateway_row> parts;
     if (content)
-      codec_.append_parts(parts, owner, {slot, key, std::move(*content)});
+      codec_.append_parts(holds_shared_publishes(slot, key) ? publishes : others, owner,
+                          {slot, key, std::move(*content)});
     else
       with_room(0).erasures.push_back({owner, codec_.name_of(slot, key)});
-    for (auto& each : parts)
-      with_room(each.value.size()).puts.push_back(std::move(each));
   }
+  for (auto& each : others)
+    with_room(each.value.size()).puts.push_back(std::move(each));
+  const auto add_size = [](std::size_t sum, const gateway_row& each) { return sum + each.value.size(); };
+  if (std::ranges::fold_left(publishes, 0UZ, add_size) > mixed_bytes_max)
+    size_bytes = update_bytes_max;
+  for (auto& each : publishes)
+    with_room(each.value.size()).puts.push_back(std::move(each));
   return out;
 }
 

@@ -17,10 +17,17 @@ private:
   void wait_until(stage reached) override;
   void commit_changes();
 
-  std::mutex mutex_;
-  std::condition_variable has_changes_;
-  std::vector<pending_change> changes_;
-  bool is_urgent_ = false, is_committing_ = false, is_stopping_ = false;
+  /// The cluster may confirm a commit after the store has ended.
+  struct change_queue {
+    bool is_ready() const;
+
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::vector<pending_change> changes;
+    std::size_t unconfirmed_commits = 0;
+    bool is_urgent = false, delays_batches = false, is_committing = false, is_stopping = false;
+  };
+  const std::shared_ptr<change_queue> queue_ = std::make_shared<change_queue>();
   std::jthread thread_{[this] { commit_changes(); }};
 };
 
