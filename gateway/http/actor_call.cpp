@@ -107,8 +107,12 @@ error lookup_failure(const error& cause) {
 
 status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type) {
   const auto kind = call.request.actor.substr(0, call.request.actor.find('/'));
-  return at.shared.lookups.check_open(*at.user.config, call.bot, kind, call.request.type, is_type)
-      .transform_error(lookup_failure);
+  const actor_entry_point target{call.bot, kind, call.request.type, is_type};
+  auto& lookups = at.shared.lookups;
+  // The error of the check would say that nothing was sent, which is not true of a repeat.
+  if (lookups.was_open(*at.user.config, target) || (call.key && is_key_known(at, call.key->name)))
+    return {};
+  return lookups.check_open(*at.user.config, target).transform_error(lookup_failure);
 }
 
 status call_actor(const exchange& at, const actor_call& call, const outcome_responder& respond) {

@@ -26,7 +26,7 @@ struct actor_outcome {
 status read_actor_request(const exchange& at, actor_request& into);
 /// The same, but a large body is uploaded as a file.
 status read_hook_request(const exchange& at, actor_call& into);
-/// Fails unless the kind opens the type of the call to the account. Without `is_type`, that is the name of a query.
+/// Fails unless the call is a repeat, or the kind opens its type to the account. Without `is_type`, that names a query.
 status check_open_to_clients(const exchange& at, const actor_call& call, bool is_type = true);
 /// The error for HTTP after a failure of the lookup_pool.
 error lookup_failure(const error& cause);

@@ -67,10 +67,7 @@ status send_to_actor(const exchange& at, const std::string&) {
   read_subject(at, call->request);
   return read_actor_request(at, call->request)
       .and_then([&] { return add_idempotency_key(at, *call); })
-      .and_then([&] {
-        // The error of the check would say that nothing was sent, which is not true of a repeat.
-        return call->key && is_key_known(at, call->key->name) ? status{} : check_open_to_clients(at, *call);
-      })
+      .and_then([&] { return check_open_to_clients(at, *call); })
       .and_then([&] { return call_actor(at, *call, respond_as_request(at, call->bot)); });
 }
 

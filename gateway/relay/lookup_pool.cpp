@@ -4,6 +4,13 @@
 
 namespace signet::gateway {
 
+nlohmann::json actor_entry_point::to_request() const {
+  nlohmann::json out{{"bot", bot.hex()}, {"kind", kind}, {"name", name}};
+  if (is_type)
+    out["is_type"] = true;
+  return out;
+}
+
 result<std::unique_ptr<account_connection>> lookup_pool::acquire(const account_id& account,
                                                                  client_core::deadline fresh_at) {
   constexpr std::size_t connections_max = 4;
@@ -67,16 +74,15 @@ status lookup_pool::ask(const account_config& account, const char* topic, const 
   return asked ? answer : asked;
 }
 
-status lookup_pool::check_open(const account_config& account, const permalink& bot, const std::string& kind,
-                               const std::string& name, bool is_type) {
-  if (const std::lock_guard lock{mutex_}; open_.contains({account.id, bot, kind, name, is_type}))
-    return {};
-  nlohmann::json request{{"bot", bot.hex()}, {"kind", kind}, {"name", name}};
-  if (is_type)
-    request["is_type"] = true;
-  return ask(account, "actor", request).transform([&] {
+bool lookup_pool::was_open(const account_config& account, const actor_entry_point& target) {
+  const std::lock_guard lock{mutex_};
+  return open_.contains({account.id, target});
+}
+
+status lookup_pool::check_open(const account_config& account, const actor_entry_point& target) {
+  return ask(account, "actor", target.to_request()).transform([&] {
     const std::lock_guard lock{mutex_};
-    open_.emplace(account.id, bot, kind, name, is_type);
+    open_.emplace(account.id, target);
   });
 }
 

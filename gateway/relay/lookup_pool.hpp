@@ -15,6 +15,17 @@ bool is_answer_of_node(const result<T>& answer) {
   return answer || std::ranges::count(decided, answer.error().code) > 0;
 }
 
+/// A type or a query of a bot's kind.
+struct actor_entry_point {
+  permalink bot;
+  std::string kind, name;
+  bool is_type = true;
+
+  /// For the node's topic `actor`, which answers whether it is open to the client.
+  nlohmann::json to_request() const;
+  auto operator<=>(const actor_entry_point&) const = default;
+};
+
 /// Thread-safe.
 class lookup_pool {
 public:
@@ -24,10 +35,11 @@ public:
   /// `work` sees everything that the cluster had committed at `fresh_at`, which may take a new login.
   status run(const account_config& account, const std::function<status(client_core::client&)>& work,
              client_core::deadline fresh_at = {});
-  /// Whether the bot takes this type or query from the account. A yes is remembered for a second, because the node
-  /// checks each request again. not_found: it is closed to clients. not_authorized: it is open only to others.
-  status check_open(const account_config& account, const permalink& bot, const std::string& kind,
-                    const std::string& name, bool is_type);
+  /// Whether the bot takes this from the account. not_found: it is closed to clients. not_authorized: it is open only
+  /// to others.
+  status check_open(const account_config& account, const actor_entry_point& target);
+  /// A yes is remembered for a second, because the node checks each request again. It does not block.
+  bool was_open(const account_config& account, const actor_entry_point& target);
   /// not_found: it is unknown, used or expired.
   status check_callback(const account_config& account, const permalink& bot, const std::string& token);
   /// Returns when the erasure is durable. not_found: no request of the account has named this subject.
@@ -52,7 +64,7 @@ private:
   const node_access& access_;
   std::mutex mutex_;
   std::map<account_id, connections> by_account_;
-  std::set<std::tuple<account_id, permalink, std::string, std::string, bool>> open_;
+  std::set<std::pair<account_id, actor_entry_point>> open_;
   /// Anyone can post to an invalid callback URL, and all accounts share the nodes' limit on logins from one address.
   client_core::deadline next_refresh_{};
 };

@@ -18,15 +18,14 @@ void recipient_checks::forget_old_answers() {
 status recipient_checks::refuse_closed(client_core::client& node, std::vector<submission>& messages,
                                        std::vector<send_outcome>& into) {
   forget_old_answers();
-  std::map<route_target, error> closed;
+  std::map<actor_entry_point, error> closed;
   const auto target_of = [](const submission& each) {
-    return route_target{each.to, each.routed_kind, each.routed_type};
+    return actor_entry_point{each.to, each.routed_kind, each.routed_type};
   };
   for (const auto& each : messages) {
     if (each.routed_kind.empty() || open_.contains(target_of(each)) || closed.contains(target_of(each)))
       continue;
-    const auto answer = node.ask_json(
-        "actor", {{"bot", each.to.hex()}, {"kind", each.routed_kind}, {"name", each.routed_type}, {"is_type", true}});
+    const auto answer = node.ask_json("actor", target_of(each).to_request());
     if (answer)
       open_.insert(target_of(each));
     else if (answer.error().code == ec::not_found || answer.error().code == ec::not_authorized)

@@ -2,6 +2,7 @@
 // What a sender asks about bots before it signs. It remembers the answers for a few seconds.
 
 #include "clients/cpp/client.hpp"
+#include "gateway/relay/lookup_pool.hpp"
 #include "gateway/relay/submission.hpp"
 
 #include <set>
@@ -17,10 +18,9 @@ public:
   result<bool> has_watcher(client_core::client& node, std::span<const submission> messages);
 
 private:
-  using route_target = std::tuple<permalink, std::string, std::string>; // the bot, the kind and the type
   void forget_old_answers();
 
-  std::set<route_target> open_;
+  std::set<actor_entry_point> open_;
   std::set<permalink> not_watching_;
   client_core::deadline forgets_at_{};
 };
