@@ -44,11 +44,12 @@ class DeviceFile(MqttTest):
         self.assertEqual([self.settings()[name]["max_delivery_bytes"] for name in ("usual", "large")], [1200, 4000])
 
     def test_title_rows_and_decimals(self):
-        self.add(b"Meters, hall 3;;\n;;\nName;Max delivery;At most once\ntitled;2000.0;1.0\nblank;;\n")
+        self.add(b"Meters, hall 3;;\n;;\nName;Max delivery;At most once;Callbacks\ntitled;2000.0;1.0;Yes\nblank;;\n")
         found = [self.settings()[name] for name in ("titled", "blank")]
         self.assertEqual(
             [(each["max_delivery_bytes"], each["at_most_once"]) for each in found], [(2000, True), (0, False)]
         )
+        self.assertEqual([bool(each.get("callbacks")) for each in found], [True, False])
 
     def test_new_passwords_follow_the_form_in_which_the_file_was_saved_again(self):
         file = self.node.directory / "resaved.csv"

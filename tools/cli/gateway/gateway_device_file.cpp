@@ -47,14 +47,25 @@ status read_webhook_cell(const std::string& cell, device_row& into) {
   return {};
 }
 
-status read_at_most_once_cell(const std::string& cell, device_row& into) {
+result<bool> read_yes_or_no(const std::string& column, const std::string& cell) {
   const auto word = ascii_lowercase(cell);
   const auto number = gateway::read_whole_cell(cell);
-  into.flags.at_most_once = word == "yes" || word == "true" || word == "y" || number == 1U;
-  into.flags.declines_at_most_once = word == "no" || word == "false" || word == "n" || number == 0U;
-  if (into.flags.at_most_once || into.flags.declines_at_most_once)
-    return {};
-  return fail(ec::configuration, "at-most-once must be yes or no, not \"" + harmless(cell) + "\"");
+  if (word == "yes" || word == "true" || word == "y" || number == 1U)
+    return true;
+  if (word == "no" || word == "false" || word == "n" || number == 0U)
+    return false;
+  return fail(ec::configuration, column + " must be yes or no, not \"" + harmless(cell) + "\"");
+}
+
+status read_at_most_once_cell(const std::string& cell, device_row& into) {
+  return read_yes_or_no("at-most-once", cell).transform([&](bool is_wanted) {
+    into.flags.at_most_once = is_wanted;
+    into.flags.declines_at_most_once = !is_wanted;
+  });
+}
+
+status read_callbacks_cell(const std::string& cell, device_row& into) {
+  return read_yes_or_no("callbacks", cell).transform([&](bool is_wanted) { into.flags.callbacks = is_wanted; });
 }
 
 status read_max_delivery_cell(const std::string& cell, device_row& into) {
@@ -80,6 +91,7 @@ cell_reader find_cell_reader(const std::string& heading) {
       {"preset", read_preset_cell},
       {"privacy", read_privacy_cell},
       {"atmostonce", read_at_most_once_cell},
+      {"callbacks", read_callbacks_cell},
       {"maxdelivery", read_max_delivery_cell},
       {"webhook", read_webhook_cell},
       {"webhookaddress", read_list_cell<&account_flags::webhook_addresses, false>},
