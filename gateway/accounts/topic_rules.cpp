@@ -134,8 +134,9 @@ result<topic_route> route_publish(const account_config& account, std::string_vie
   if (!out && (mqtt::matches("$SYS/broker/connection/#", topic) || shares_topic(account, topic)))
     out = {true};
   if (!out)
-    return fail(ec::malformed, "this topic has no recipient; publish to to/RECIPIENT, or run signet gateway set " +
-                                   account.name + " with --publish FILTER, --send FILTER=RECIPIENT or --ignore FILTER");
+    return fail(ec::malformed,
+                "no rule of the account covers this topic; publish to to/RECIPIENT, or run signet gateway set " +
+                    account.name + " with --publish FILTER, --send FILTER=RECIPIENT or --ignore FILTER");
   return std::move(*out);
 }
 

@@ -6,8 +6,6 @@
 namespace signet::gateway {
 namespace {
 
-const std::string bot_publish_type = "signet.publish";
-
 struct bot_publish_fields {
   std::string topic{};
   bool retain = false;
@@ -27,23 +25,17 @@ mqtt::publish packet_of_bot(std::string_view body) {
 
 } // namespace
 
-const std::string& bot_publishes::reader() const {
-  static const std::string name = "bot publishes";
-  return name;
+void bot_publishes::configure() {
+  const auto& publishers = context_.config->publishers;
+  if (std::exchange(publishers_, publishers) != publishers) // it gets the messages again that it has declined
+    leave_inbox();
+  joins_at_ = publishers.empty() ? std::nullopt : std::optional{context_.now()};
+  inbox_.readers().follow(reader(), joins_at_ ? std::vector{"from/+/" + bot_publish_type} : std::vector<std::string>{});
 }
 
-bool bot_publishes::matches(const received& message) const { return message.message.type == bot_publish_type; }
-
-void bot_publishes::configure() {
-  if (!context_.config->publishers.empty()) {
-    inbox_.readers().follow(reader(), {"from/+/" + bot_publish_type});
-    joins_at_ = context_.now();
-    return;
-  }
-  joins_at_.reset();
+void bot_publishes::leave_inbox() {
   queued_.clear();
   inbox_.remove(this);
-  inbox_.readers().follow(reader(), {});
 }
 
 bool bot_publishes::has_work() const { return !queued_.empty() && !is_publishing_ && !context_.shared.is_stopping; }
@@ -66,11 +58,15 @@ void bot_publishes::publish(const received& what) {
   const auto& topic = message->packet.topic;
   const bool is_valid =
       mqtt::is_topic_name(topic) && topic.size() <= topic_bytes_max && mqtt::depth(topic) <= topic_depth_max;
-  if (!is_valid || !std::ranges::contains(context_.config->publishers, what.author)) {
-    const auto missing_rule = what.from + " may not publish here; run: signet gateway set " + context_.config->name +
-                              " --publisher " + what.from;
-    publisher_.report_refusal(*message, {ec::not_authorized, is_valid ? missing_rule : "this is not a valid topic"});
+  if (!is_valid) {
+    publisher_.report_refusal(*message, {ec::malformed, "this is not a valid topic"});
     return finish(what.id);
+  }
+  if (!std::ranges::contains(publishers_, what.author)) {
+    const auto remedy = "signet gateway set " + context_.config->name + " --publisher " + what.from;
+    publisher_.report_refusal(
+        *message, {ec::not_authorized, what.from + " was not a publisher; its publishes wait for: " + remedy});
+    return inbox_.decline(reader(), what.id);
   }
   is_publishing_ = true;
   const auto on_outcome = [this, id = what.id, message](const status& outcome) {
@@ -78,8 +74,7 @@ void bot_publishes::publish(const received& what) {
     const bool must_wait = !outcome && !refusals::is_lasting(outcome.error());
     if (outcome || (!must_wait && refused_.set_aside(publisher_.describe_refusal(message, "", outcome.error()))))
       return finish(id);
-    queued_.clear();
-    inbox_.remove(this);
+    leave_inbox();
     joins_at_ = context_.now() + std::chrono::seconds{5};
   };
   publisher_.publish(message, nullptr, on_outcome, will_key(*context_.config, read_u64(what.id.first.raw.data())));
@@ -87,8 +82,7 @@ void bot_publishes::publish(const received& what) {
 
 /// The inbox may have been read again while the message was being sent.
 void bot_publishes::finish(const message_id& id) {
-  if (!queued_.empty() && queued_.front()->id == id)
-    queued_.pop_front();
+  std::erase_if(queued_, [&](const received_ptr& each) { return each->id == id; });
   inbox_.acknowledge_with_commit(every_reader, id, true);
 }
 

@@ -19,8 +19,8 @@ public:
   void advance();
   bool has_work() const;
 
-  const std::string& reader() const override;
-  bool matches(const received& message) const override;
+  const std::string& reader() const override { return bot_publish_reader; }
+  bool matches(const received&) const override { return true; }
   void take(std::vector<received_ptr> messages) override { queued_.append_range(messages); }
   bool is_full() const override { return !queued_.empty(); }
   bool is_ready() const override { return !is_publishing_; }
@@ -28,6 +28,7 @@ public:
   std::vector<message_id> give_back() override { return ids_of(std::exchange(queued_, {})); }
 
 private:
+  void leave_inbox();
   void publish(const received& what);
   void finish(const message_id& id);
 
@@ -35,6 +36,7 @@ private:
   inbox_window& inbox_;
   publisher& publisher_;
   refusals& refused_;
+  std::vector<permalink> publishers_;
   std::deque<received_ptr> queued_;
   bool is_publishing_ = false;
   std::optional<deadline> joins_at_; // while it is not a consumer, and will be again

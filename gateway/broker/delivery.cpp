@@ -1,6 +1,7 @@
 #include "gateway/broker/delivery.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
+#include "gateway/store/packed_row.hpp"
 
 namespace signet::gateway {
 namespace {
@@ -35,10 +36,18 @@ mqtt::publish delivery::to_packet(mqtt::protocol_version version, wall_ms now) c
   return out;
 }
 
+std::size_t count_deliveries(const storage::row& row) {
+  constexpr std::size_t single_key_bytes = account_id::size + 2 * sizeof(std::uint64_t);
+  std::size_t count = row.key.size() == single_key_bytes ? 1 : 0;
+  if (row.key.size() > single_key_bytes)
+    for_each_packed(row.value, [&](std::uint64_t, bytes_view) { ++count; });
+  return count;
+}
+
 bytes encode_delivery(const delivery& what) {
   const auto origin = what.from_inbox.value_or(inbox_origin{});
   const bool is_in_topic_log = what.message && what.message->source;
-  auto out = to_bytes(what.recipient.view());
+  auto out = what.packed_row == 0 ? to_bytes(what.recipient.view()) : bytes{};
   append_u16(out, what.id);
   out.push_back(static_cast<std::uint8_t>(what.quality));
   out.push_back(static_cast<std::uint8_t>((what.retain ? retain_flag : 0) | (what.is_released ? released_flag : 0) |
@@ -57,11 +66,12 @@ bytes encode_delivery(const delivery& what) {
   return out;
 }
 
-delivery decode_delivery(std::uint64_t sequence, bytes_view row, topic_exchange& topics) {
+delivery decode_delivery(std::uint64_t sequence, std::uint64_t packed_row, bytes_view row, topic_exchange& topics) {
   row_reader fields{row};
   delivery out;
   out.sequence = sequence;
-  out.recipient = fields.fixed<permalink>();
+  out.packed_row = packed_row;
+  out.recipient = packed_row == 0 ? fields.fixed<permalink>() : permalink{};
   out.id = read_u16(fields.take(2).data());
   out.quality = mqtt::qos{fields.take(1)[0]};
   const auto flags = fields.take(1)[0];

@@ -6,6 +6,8 @@
 //                account ‖ session token u64 ‖ sequence u64 → recipient ‖ packet id u16 ‖ QoS u8 ‖ flags u8 ‖
 //                  subscription identifiers u32, sized ‖ inbox id as text, sized ‖ shared filter, sized ‖
 //                  [the message, or its position u64]
+//                account ‖ session token u64 ‖ sequence u64 ‖ 1 → deliveries of the topic_log from that sequence on, as
+//                  in packed_row.hpp; each is as above, without the recipient
 
 #include "gateway/relay/received.hpp"
 #include "gateway/topics/topic_exchange.hpp"
@@ -29,6 +31,7 @@ struct delivery {
   std::string local_share{}; ///< the shared subscription that has chosen this session for a publish
 
   std::uint64_t sequence = 0;
+  std::uint64_t packed_row = 0; ///< the sequence that names it; 0: it has none
   mqtt::packet_id id = 0;
   bool is_released = false; ///< only PUBREL and PUBCOMP remain
 
@@ -38,8 +41,11 @@ struct delivery {
   mqtt::publish to_packet(mqtt::protocol_version version, wall_ms now) const;
 };
 
+/// Of a row of `deliveries`.
+std::size_t count_deliveries(const storage::row& row);
+
 bytes encode_delivery(const delivery& what);
 /// It has no message if the topic_log has lost that.
-delivery decode_delivery(std::uint64_t sequence, bytes_view row, topic_exchange& topics);
+delivery decode_delivery(std::uint64_t sequence, std::uint64_t packed_row, bytes_view row, topic_exchange& topics);
 
 } // namespace signet::gateway

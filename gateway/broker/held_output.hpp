@@ -20,8 +20,8 @@ public:
 
   /// Call it directly after a commit. Returns whether everything has left.
   bool write();
-  /// Whether further publishes should wait for the disk or the socket.
-  bool is_congested() const { return payload_bytes_ + peer_.link->queued() > (256 << 10); }
+  /// What waits for the disk or the socket.
+  std::size_t size_bytes() const { return payload_bytes_ + peer_.link->queued(); }
 
 private:
   struct group {

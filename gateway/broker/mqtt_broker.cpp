@@ -234,7 +234,7 @@ void mqtt_broker::serve(const session_ptr& session) {
 void mqtt_broker::write_output() {
   std::erase_if(writing_, [](const connection_ptr& each) { return each->output.write(); });
   std::erase_if(congested_, [&](const connection_ptr& each) {
-    const bool has_room = !each->output.is_congested();
+    const bool has_room = !each->is_congested();
     if (has_room)
       sessions_.note_activity(*each->session);
     return has_room;
@@ -264,6 +264,10 @@ void mqtt_broker::remove(const connection_ptr& connection) {
   connections_.erase(connection->peer.get());
   descriptors_.set(connections_.empty() ? 0 : descriptors_.get() - 1);
   device_.note_disconnection(connection->peer->proof);
+  if (!connections_.empty() && device_.shows(session->client_id)) {
+    const auto& other = *connections_.begin()->second;
+    device_.show(other.peer->link->source(), other.session->client_id, other.peer->proof);
+  }
   congested_.erase(connection);
   writing_.insert(connection);
   inbox_.remove(connection.get());

@@ -6,13 +6,27 @@
 #include "messages/mqtt/topics.hpp"
 
 namespace signet::gateway {
+namespace {
+
+struct delivery_window {
+  std::size_t deliveries, size_bytes;
+};
+
+/// Deliveries wait for a commit, so a busy subscriber needs many in flight. The window is small for those that another
+/// client could take, or that the cluster may delete.
+delivery_window window_for(const delivery* next) {
+  const bool is_revocable = next == nullptr || next->from_inbox || !next->local_share.empty();
+  return is_revocable ? delivery_window{128, 256 << 10} : delivery_window{1'024, 1 << 20};
+}
+
+} // namespace
 
 mqtt_connection::mqtt_connection(account_context& context, inbox_window& inbox, session_table& sessions, peer_ptr to,
                                  const mqtt::connect& hello, session_ptr of)
     : peer{std::move(to)}, session{std::move(of)}, version{hello.version}, is_bridge{hello.is_bridge},
       output{context, *peer}, answers{version}, context_{context}, inbox_{inbox}, sessions_{sessions},
       wants_reasons_{hello.props.find_number(mqtt::property_id::request_problem_information) != 0U},
-      written_max_{std::min(hello.props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX), 128U)},
+      written_max_{hello.props.find_number(mqtt::property_id::receive_maximum).value_or(UINT16_MAX)},
       packet_bytes_max_{hello.props.find_number(mqtt::property_id::maximum_packet_size).value_or(UINT32_MAX)} {}
 
 void mqtt_connection::send(mqtt::packet packet) {
@@ -54,7 +68,12 @@ bool mqtt_connection::has_quota() const {
   const auto* const next = session->queue.next();
   const bool is_limited =
       version != mqtt::protocol_version::v5 && next != nullptr && next->quality == mqtt::qos::exactly_once;
-  return session->queue.has_quota(is_limited ? assumed_receive_maximum : written_max_);
+  return session->queue.has_quota(is_limited ? assumed_receive_maximum
+                                             : std::min(written_max_, window_for(next).deliveries));
+}
+
+bool mqtt_connection::is_congested() const {
+  return output.size_bytes() > window_for(session->queue.next()).size_bytes;
 }
 
 bool mqtt_connection::write_deliveries() {
@@ -64,7 +83,7 @@ bool mqtt_connection::write_deliveries() {
   for (;; write_next()) {
     for (const auto each : queue.take_releases())
       output.add(mqtt::pubrel{each, {}, {}});
-    if (output.is_congested())
+    if (is_congested())
       return false;
     const auto* const next = queue.next();
     if (next == nullptr || (next->quality != mqtt::qos::at_most_once && !has_quota()))

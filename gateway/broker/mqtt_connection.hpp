@@ -25,6 +25,8 @@ public:
 
   /// Writes the deliveries that the limits allow. False: the output is congested; call it again soon.
   [[nodiscard]] bool write_deliveries();
+  /// Whether further publishes should wait for the disk or the socket.
+  bool is_congested() const;
   /// For PUBACK, PUBREC and PUBCOMP.
   void take_answer(mqtt::packet_type type, mqtt::packet_id id, mqtt::reason_code code);
   /// Whether a further delivery would be written at once, and fewer than so many are incomplete.
@@ -39,7 +41,7 @@ public:
   bool is_full() const override {
     return session->queue.size_bytes() > (256 << 10) && session->queue.next() != nullptr;
   }
-  bool is_ready() const override { return has_quota() && !output.is_congested(); }
+  bool is_ready() const override { return has_quota() && !is_congested(); }
   bool has_queued() const override { return session->queue.has_inbox_messages(); }
   std::vector<message_id> queued_ids() const override { return session->queue.unexpired_inbox_ids(); }
   std::vector<message_id> give_back() override;

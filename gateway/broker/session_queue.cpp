@@ -13,7 +13,9 @@ bool is_own_inbox_message(const delivery& what) { return what.from_inbox && what
 
 bytes session_queue::key_of(const delivery& what) const {
   auto out = context_.key(big_endian(token_));
-  append_u64(out, what.sequence);
+  append_u64(out, what.packed_row == 0 ? what.sequence : what.packed_row);
+  if (what.packed_row != 0)
+    out.push_back(1);
   return out;
 }
 
@@ -21,9 +23,27 @@ bool session_queue::needs_row(const delivery& what) const {
   return is_stored_ && what.quality != mqtt::qos::at_most_once && (what.id != 0 || !what.from_inbox);
 }
 
-void session_queue::write_row(const delivery& what) {
-  if (needs_row(what))
+void session_queue::write_row(delivery& what) {
+  constexpr std::uint64_t packed_max = 128;
+  if (!needs_row(what))
+    return;
+  if (what.packed_row == 0 && what.message && what.message->source) {
+    if (open_row_ == 0 || what.sequence - open_row_ >= packed_max)
+      open_row_ = what.sequence;
+    assert(what.recipient.is_zero());
+    what.packed_row = open_row_;
+  }
+  if (what.packed_row == 0)
     context_.put(table::deliveries, key_of(what), encode_delivery(what));
+  else
+    context_.put_packed(table::deliveries, key_of(what), what.sequence, encode_delivery(what));
+}
+
+void session_queue::erase_row(const delivery& what) {
+  if (what.packed_row == 0)
+    context_.erase(table::deliveries, key_of(what));
+  else
+    context_.put_packed(table::deliveries, key_of(what), what.sequence, {});
 }
 
 void session_queue::load(bytes_view suffix, bytes_view row) {
@@ -31,22 +51,40 @@ void session_queue::load(bytes_view suffix, bytes_view row) {
     last_id_ = saved_id_ = static_cast<mqtt::packet_id>(row_reader{row}.number());
     return;
   }
-  last_sequence_ = saved_sequence_ = row_reader{suffix}.number();
-  auto loaded = decode_delivery(last_sequence_, row, context_.shared.topics);
+  row_reader key{suffix};
+  const auto first = key.number();
+  if (key.rest().empty())
+    return load(decode_delivery(first, 0, row, context_.shared.topics));
+  for_each_packed(row, [&](std::uint64_t sequence, bytes_view value) {
+    load(decode_delivery(sequence, first, value, context_.shared.topics));
+  });
+}
+
+/// The sequence of a delivery with a row of its own can lie within those of an earlier, packed row.
+void session_queue::load(delivery loaded) {
+  last_sequence_ = saved_sequence_ = std::max(last_sequence_, loaded.sequence);
   const auto id = loaded.id;
   const bool is_lost = !loaded.message && !loaded.from_inbox && !loaded.is_released;
   if (is_lost && id == 0)
-    return context_.erase(table::deliveries, key_of(loaded));
+    return erase_row(loaded);
   set_contents(loaded, std::exchange(loaded.message, nullptr));
-  id == 0 ? waiting_.push_back(std::move(loaded)) : mark_unwritten(add_in_flight(std::move(loaded)));
+  const auto place = first_waiting_after(loaded.sequence);
+  id == 0 ? void(waiting_.insert(place, std::move(loaded))) : mark_unwritten(add_in_flight(std::move(loaded)));
   if (is_lost)
     abandon(id);
 }
 
+std::list<delivery>::iterator session_queue::first_waiting_after(std::uint64_t sequence) {
+  const auto is_earlier = [&](const delivery& each) { return each.sequence <= sequence; };
+  return std::find_if(waiting_.rbegin(), waiting_.rend(), is_earlier).base();
+}
+
 void session_queue::save() {
   assert(in_flight_.size() == written_.size() + without_contents_.size() + to_resend_.size() + to_release_.size());
-  for (auto each = waiting_.rbegin(); each != waiting_.rend() && each->sequence > saved_sequence_; ++each)
+  for (auto each = first_waiting_after(saved_sequence_); each != waiting_.end(); ++each)
     write_row(*each);
+  if (written_.empty()) // otherwise the client is reading, and the row is about to be rewritten anyway
+    open_row_ = 0;
   saved_sequence_ = last_sequence_;
   if (is_stored_ && std::exchange(saved_id_, last_id_) != last_id_)
     context_.put(table::deliveries, context_.key(big_endian(token_)), to_bytes(big_endian(std::uint64_t{last_id_})));
@@ -71,6 +109,7 @@ void session_queue::push(delivery what) {
   auto contents = std::exchange(what.message, nullptr);
   const auto* const earlier = what.from_inbox ? find(*what.from_inbox) : nullptr;
   if (earlier == nullptr) {
+    assert(what.packed_row == 0);
     what.sequence = ++last_sequence_;
     set_contents(waiting_.emplace_back(std::move(what)), std::move(contents));
   } else if (without_contents_.erase(earlier->id) > 0) {
@@ -120,7 +159,7 @@ mqtt::packet_id session_queue::take_next() {
 
 void session_queue::forget_waiting(delivery& what) {
   if (needs_row(what) && what.sequence <= saved_sequence_)
-    context_.erase(table::deliveries, key_of(what));
+    erase_row(what);
   set_contents(what, nullptr);
 }
 
@@ -185,7 +224,7 @@ void session_queue::complete(mqtt::packet_id id) {
   if (completed.from_inbox)
     by_origin_.erase(*completed.from_inbox);
   if (is_stored_)
-    context_.erase(table::deliveries, key_of(completed));
+    erase_row(completed);
 }
 
 /// A client that has received a QoS 2 message holds its id until it gets PUBREL.

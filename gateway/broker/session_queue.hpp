@@ -75,7 +75,10 @@ public:
 private:
   bytes key_of(const delivery& what) const;
   bool needs_row(const delivery& what) const;
-  void write_row(const delivery& what);
+  void write_row(delivery& what);
+  void erase_row(const delivery& what);
+  void load(delivery loaded);
+  std::list<delivery>::iterator first_waiting_after(std::uint64_t sequence);
   void set_contents(delivery& of, local_message_ptr to);
   void erase_waiting(const std::function<bool(const delivery&)>& selects);
   void erase_incomplete(const std::function<bool(const delivery&)>& selects);
@@ -96,6 +99,7 @@ private:
   std::set<mqtt::packet_id> written_, without_contents_;
   std::map<std::uint64_t, mqtt::packet_id> to_resend_, to_release_;
   std::uint64_t last_sequence_ = 0, saved_sequence_ = 0;
+  std::uint64_t open_row_ = 0; // the packed row that takes new deliveries
   mqtt::packet_id last_id_ = 0, saved_id_ = 0;
   std::size_t size_bytes_ = 0;
 };

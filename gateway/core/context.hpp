@@ -6,6 +6,7 @@
 #include "gateway/relay/receiver.hpp"
 #include "gateway/relay/sender.hpp"
 #include "gateway/runtime/monitoring.hpp"
+#include "gateway/store/packed_row.hpp"
 #include "gateway/topics/topic_exchange.hpp"
 
 namespace signet::gateway {
@@ -81,6 +82,11 @@ public:
   void erase(storage::table_ref where, bytes key) { add_change({row_change::kind::erase, where, std::move(key)}); }
   void erase_prefix(storage::table_ref where, bytes prefix) {
     add_change({row_change::kind::erase_prefix, where, std::move(prefix)});
+  }
+  /// An empty value erases it. See packed_row.hpp.
+  void put_packed(storage::table_ref where, bytes key, std::uint64_t number, bytes_view value) {
+    change_packed(changes_, where, std::move(key), number, value);
+    is_awaited_ = true;
   }
   /// The other accounts get it when the next commit is durable.
   void share(topic_publish what) { to_share_.push_back(std::move(what)); }

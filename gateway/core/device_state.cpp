@@ -33,13 +33,18 @@ device_state::device_state(account_context& context)
 void device_state::note_connection(const std::string& address, const std::string& client_id, const credential& proof) {
   if (record_.connections++ == 0)
     record_.connected_ms = value(context_.wall());
-  record_.address = address;
-  record_.client = client_id;
-  record_.credential = credential_text(*context_.config, proof);
+  show(address, client_id, proof);
   next_sighting_ = {};
   ++connections_[record_.credential];
   note_credentials();
   connected_gauge_.set(1);
+}
+
+void device_state::show(const std::string& address, const std::string& client_id, const credential& proof) {
+  record_.address = address;
+  record_.client = client_id;
+  record_.credential = credential_text(*context_.config, proof);
+  has_changed_ = true;
 }
 
 void device_state::note_credentials() {

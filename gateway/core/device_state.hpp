@@ -16,6 +16,9 @@ public:
 
   void note_connection(const std::string& address, const std::string& client_id, const credential& proof);
   void note_disconnection(const credential& proof);
+  /// The record describes one client, which must be connected if any is.
+  bool shows(const std::string& client_id) const { return record_.client == client_id; }
+  void show(const std::string& address, const std::string& client_id, const credential& proof);
   void note_refusal(const std::string& what);
 
   void advance();

@@ -24,7 +24,8 @@ std::set<std::string> inbox_consumers::reader_names() const {
 }
 
 bool inbox_consumers::needs(const inbox_consumer& consumer, const received& message) const {
-  return !readers_.has_done(consumer.reader(), message.message.position) &&
+  return (message.message.type == bot_publish_type) == (consumer.reader() == bot_publish_reader) &&
+         !readers_.has_done(consumer.reader(), message.message.position) &&
          !members_.at(&consumer).given.contains(message.id) && consumer.matches(message);
 }
 

@@ -174,7 +174,7 @@ bool inbox_readers::is_owed(const reader_map::value_type& to, const inbox_item& 
     return item.may_become_readable || filter == "#" || mqtt::matches(filter, item.topic);
   };
   return !state.done.contains(item.position) && !item.declined_by.contains(name) &&
-         std::ranges::any_of(state.filters, matches);
+         (item.is_bot_publish ? name == bot_publish_reader : std::ranges::any_of(state.filters, matches));
 }
 
 /// The search begins where the last one has ended, so the acknowledgements of all readers together visit each twice.

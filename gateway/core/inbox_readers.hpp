@@ -15,6 +15,8 @@
 namespace signet::gateway {
 
 inline const std::string http_reader = "http", webhook_reader = "webhook", clean_reader = "clean sessions";
+/// Only this reader gets the messages of this type, whatever the filters of the others are.
+inline const std::string bot_publish_reader = "bot publishes", bot_publish_type = "signet.publish";
 /// Stands for all readers of an account.
 inline const std::string every_reader;
 /// A shared subscription is named by its filter.
@@ -25,6 +27,7 @@ struct inbox_item {
   std::uint64_t position = 0;
   std::string topic{};
   bool may_become_readable = false; ///< so its topic is not known yet
+  bool is_bot_publish = false;
   std::set<std::string> declined_by{};
   std::string awaited{}; ///< the reader to which it was last found to be owed
 };

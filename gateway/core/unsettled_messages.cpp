@@ -48,6 +48,7 @@ void unsettled_messages::add(const received& message) {
       by_position_.erase(moved->second);
     entry added{without_contents(message),
                 {position, topic_of(*context_.config, message), message.may_become_readable()}};
+    added.item.is_bot_publish = message.message.type == bot_publish_type;
     added.first_read = context_.now();
     found = by_position_.emplace(position, std::move(added)).first;
     positions_[message.id] = position;

@@ -19,6 +19,7 @@ struct local_message {
   wall_ms expires{};                      ///< 0: never
   std::shared_ptr<topic_source> source{}; ///< null unless it has come through the topic_exchange
   std::uint64_t position = 0;             ///< in the topic_log; 0: it is not stored there
+  std::uint64_t row = 0;                  ///< the position that names its row there
 
   bool has_expired(wall_ms now) const { return value(expires) != 0 && now >= expires; }
   std::size_t size_bytes() const { return size_in_memory(packet); }

@@ -2,6 +2,7 @@
 
 #include "gateway/accounts/gateway_home.hpp"
 #include "gateway/runtime/monitoring.hpp"
+#include "gateway/store/packed_row.hpp"
 #include "messages/util/hooks.hpp"
 
 #include <cassert>
@@ -197,6 +198,7 @@ void apply_changes(storage::write_txn& txn, std::span<const row_change> changes)
       case row_change::kind::put: txn.put(each.where, each.key, each.value); break;
       case row_change::kind::erase: txn.erase(each.where, each.key); break;
       case row_change::kind::erase_prefix: erase_prefix(txn, each.where, each.key); break;
+      case row_change::kind::packed: apply_packed(txn, each); break;
     }
 }
 

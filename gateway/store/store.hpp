@@ -42,7 +42,7 @@ constexpr bool is_account_table(storage::table_ref which) {
 }
 
 struct row_change {
-  enum class kind : std::uint8_t { put, erase, erase_prefix };
+  enum class kind : std::uint8_t { put, erase, erase_prefix, packed }; ///< for the last, see packed_row.hpp
   kind what;
   storage::table_ref where;
   bytes key, value{};

@@ -53,7 +53,8 @@ result<std::unique_ptr<storage::environment>> open_store_to_read(const std::file
   return open_store_files(tolerant_options(directory, true)).transform_error([&](error problem) {
     if (problem.code == ec::not_found)
       problem.context = "no gateway has run in " + directory.parent_path().string() +
-                        " yet, so it has no store; start the gateway first, or check --home";
+                        " yet, so it has no store; start the gateway first, check --home, or add --data DIR for the "
+                        "gateway in the nodes";
     return problem;
   });
 }

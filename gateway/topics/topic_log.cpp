@@ -1,13 +1,21 @@
 #include "gateway/topics/topic_log.hpp"
 
 #include "gateway/accounts/topic_rules.hpp"
+#include "gateway/store/packed_row.hpp"
 
 namespace signet::gateway {
 namespace {
 
 constexpr unsigned position_time_shift = 20;
 
-bytes key_of_message(const local_message& message) { return row_key(message.source->id, big_endian(message.position)); }
+bytes key_of_message(const local_message& message) { return row_key(message.source->id, big_endian(message.row)); }
+
+/// A retained message outlives its neighbours, and a backup takes it without them.
+bool fits_row_of(const local_message& earlier, const local_message& message, const row_change& row) {
+  constexpr std::size_t row_bytes_max = 16 << 10;
+  return !earlier.packet.retain && !message.packet.retain && row.key == key_of_message(earlier) &&
+         row.value.size() + message.size_bytes() <= row_bytes_max;
+}
 
 bytes key_of_mark(bytes message_key) {
   message_key.push_back(1);
@@ -46,11 +54,13 @@ std::vector<account_id> topic_log::load(const storage::read_txn& txn,
       return subscribers.push_back(account);
     if (!key.rest().empty())
       return void(marked.insert(position));
-    auto message = *decode_local_message(each.value);
-    message.source = find_source(account);
-    message.position = position;
-    stored_bytes_.set(stored_bytes_.get() + message.size_bytes());
-    by_position_[position] = std::make_shared<const local_message>(std::move(message));
+    for_each_packed(each.value, [&](std::uint64_t number, bytes_view value) {
+      auto message = *decode_local_message(value);
+      message.source = find_source(account);
+      message.position = number;
+      message.row = position;
+      add(std::move(message));
+    });
   });
   // After accounts were restored or moved here, two of them can have a retained message for one topic.
   for (const auto position : marked)
@@ -60,11 +70,20 @@ std::vector<account_id> topic_log::load(const storage::read_txn& txn,
   return subscribers;
 }
 
-local_message_ptr topic_log::append(local_message message, wall_ms now, std::vector<row_change>& rows) {
-  message.position = last_position_ = std::max(last_position_ + 1, value(now) << position_time_shift);
+const local_message_ptr& topic_log::add(local_message message) {
+  const auto position = message.position;
+  last_position_ = std::max(last_position_, position);
   stored_bytes_.set(stored_bytes_.get() + message.size_bytes());
-  rows.push_back({row_change::kind::put, table::topics, key_of_message(message), encode_local_message(message)});
-  const auto& added = by_position_[last_position_] = std::make_shared<const local_message>(std::move(message));
+  return by_position_[position] = std::make_shared<const local_message>(std::move(message));
+}
+
+local_message_ptr topic_log::append(local_message message, wall_ms now, std::vector<row_change>& rows) {
+  message.position = std::max(last_position_ + 1, value(now) << position_time_shift);
+  const auto earlier = rows.empty() ? nullptr : find(last_position_);
+  const bool shares_row = earlier && earlier->source == message.source && fits_row_of(*earlier, message, rows.back());
+  message.row = shares_row ? earlier->row : message.position;
+  change_packed(rows, table::topics, key_of_message(message), message.position, encode_local_message(message));
+  const auto& added = add(std::move(message));
   if (added->packet.retain)
     retain(added, rows);
   return added;
@@ -98,7 +117,7 @@ void topic_log::erase_where(const std::function<bool(const local_message_ptr&)>&
     if (!selects(each.second))
       return false;
     stored_bytes_.set(stored_bytes_.get() - each.second->size_bytes());
-    rows.push_back({row_change::kind::erase, table::topics, key_of_message(*each.second)});
+    change_packed(rows, table::topics, key_of_message(*each.second), each.first, {});
     return true;
   });
 }

@@ -1,8 +1,9 @@
 #pragma once
 // The publishes that accounts share with each other, each stored once. Deliveries refer to them by position.
 //
-//   topics   publisher ‖ position u64 → the message, as in local_message.hpp
-//            publisher ‖ position u64 ‖ 1 → nothing; the message is the retained one of its topic
+//   topics   publisher ‖ position u64 → messages of one commit from that position on, as in local_message.hpp and
+//              packed_row.hpp
+//            publisher ‖ position u64 ‖ 1 → nothing; the only message of that row is the retained one of its topic
 //            subscriber → the position up to which it has queued the messages for its sessions
 //
 // A position grows with the wall clock, so it also says when its message was published.
@@ -39,7 +40,7 @@ public:
                                const std::function<topic_source_ptr(const account_id&)>& find_source,
                                std::vector<row_change>& rows);
 
-  /// Gives it the next position, and retains it if it asks for that.
+  /// Gives it the next position, and retains it if it asks for that. It may share the last of `rows`.
   local_message_ptr append(local_message message, wall_ms now, std::vector<row_change>& rows);
   std::uint64_t last_position() const { return last_position_; }
   /// Null: it has been erased.
@@ -53,6 +54,7 @@ public:
   void erase_source(const topic_source& which, std::vector<row_change>& rows);
 
 private:
+  const local_message_ptr& add(local_message message);
   void retain(const local_message_ptr& message, std::vector<row_change>& rows);
   void erase_where(const std::function<bool(const local_message_ptr&)>& selects, std::vector<row_change>& rows);
 

@@ -37,6 +37,10 @@ class Devices(MqttTest):
             (state["address"], state["client"], state["credential"]), ("127.0.0.1", "meter\u00e9", "password")
         )
         self.assertEqual(self.gateway.metrics()["accounts_connected"], connected + 1)
+        visitor = self.connect(account, V311, "laptop")
+        self.wait_for_state(account, lambda state: state["client"] == "laptop")
+        visitor.disconnect()
+        self.wait_for_state(account, lambda state: state["client"] == "meter\u00e9")
         device.disconnect()
         other = self.connect(account)
         for _ in range(3):

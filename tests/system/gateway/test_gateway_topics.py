@@ -17,6 +17,13 @@ from tests.system.client.signet_client import mqtt
 from tests.system.support.forensics import count_marks
 from tests.system.support.processes import Server, free_ports, wait_for
 
+CRIER = """
+import signet_bot
+bot = signet_bot.Bot("crier")
+bot.on("text")(lambda c: c.publish(c.text, "news"))
+bot.run()
+"""
+
 
 class Topics(MqttTest):
     def setUp(self):
@@ -37,6 +44,12 @@ class Topics(MqttTest):
         device = self.session(account, client_id)
         device.subscribe(filter, "end")
         device.disconnect()
+
+    def state_of(self, account):
+        return self.gateway.command("gateway", "devices", account.name)[0]
+
+    def queued_for(self, account):
+        return self.state_of(account)["queued"]
 
     def read_to_end(self, device):
         """Everything that is queued for a device, which must be subscribed to `end`."""
@@ -77,6 +90,41 @@ class Topics(MqttTest):
             self.assertEqual(device.read(2), [(self.topic, secret), (self.topic, b"last")])
             device.disconnect()
         wait_for("the erasure", lambda: count_marks(self.node.home / "gateway/store", secret[:80]) == 0)
+
+    def test_a_backlog_keeps_its_order_among_own_publishes_when_a_crash_interrupts_the_reading(self):
+        self.leave_session(self.dash, self.all)
+        expected = [(self.topic, b"%d" % number) for number in range(600)]
+        witness = self.subscriber(self.add_account("--subscribe", self.all), self.topic)
+        self.change(self.dash, "--ignore", self.all)
+        publisher, own = self.connect(self.meter), self.connect(self.dash)
+        for first in 0, 300:
+            publisher.send(b"".join(mqtt.publish(publisher.version, *each, 1, 1) for each in expected[first:][:299]))
+            witness.take(299)
+            wait_for("the queue", lambda: self.queued_for(self.dash) == first + 299)
+            own.publish(*expected[first + 299])
+        device = self.session(self.dash)
+        self.assertEqual(device.read(50), expected[:50])
+        device.ping()
+        self.assertEqual(self.queued_for(self.dash), 550)
+        self.gateway.restart()
+        self.assertEqual(self.read_to_end(self.session(self.dash)), expected[50:])
+
+    def test_the_publishes_of_a_bot_wait_until_it_is_a_publisher(self):
+        program = self.node.directory / "crier.py"
+        program.write_text(CRIER)
+        control = self.add_account("--publisher", "bob", "--publish", self.all, "--ignore", "end")
+        onlooker = self.subscriber(control, "from/#", "end")
+        for words in ("deploy", program), ("config", "crier", f"topics={control.permalink}"):
+            self.gateway.command("bot", *words, "--data", self.node.data)
+        reader, author = self.subscriber(self.dash, self.all), self.connect(self.add_account(allow="crier"))
+        topics = [f"{self.site}/{number}" for number in range(3)]
+        for each in topics[:2]:
+            author.publish("to/crier", each.encode())
+        wait_for("the refusal", lambda: f"{topics[1]}: " in self.state_of(control).get("refusal", ""))
+        self.change(control, "--publisher", "crier", "--ignore", "from/#")
+        author.publish("to/crier", topics[2].encode())
+        self.assertEqual(reader.read(3), [(each, b"news") for each in topics])
+        self.assertEqual(self.read_to_end(onlooker), [])
 
     def test_a_revoked_rule_stops_queued_and_retained_messages(self):
         for account, rule, filter in (self.dash, "subscribe", self.all), (self.meter, "publish", self.topic):

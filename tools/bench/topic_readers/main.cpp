@@ -62,6 +62,7 @@ void read_topics(int port, const std::string& filter, const std::string& prefix)
     auto* const added =
         clients.emplace_back(mosquitto_new((prefix + std::to_string(clients.size())).c_str(), false, &seen));
     require(mosquitto_username_pw_set(added, user.c_str(), password.c_str()), "set the login");
+    require(mosquitto_int_option(added, MOSQ_OPT_TCP_NODELAY, 1), "set TCP_NODELAY");
     mosquitto_message_callback_set(added, count_message);
     mosquitto_subscribe_callback_set(added, count_subscription);
     require(mosquitto_connect(added, "127.0.0.1", port, no_keep_alive_s), "connect");

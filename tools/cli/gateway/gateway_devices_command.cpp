@@ -1,5 +1,6 @@
 // signet gateway devices
 #include "gateway/accounts/credentials.hpp"
+#include "gateway/broker/delivery.hpp"
 #include "gateway/store/device_record.hpp"
 #include "messages/admin/roster.hpp"
 #include "tools/cli/ask_node.hpp"
@@ -31,13 +32,12 @@ std::string describe_credential(const gateway::account_config& account, const st
 }
 
 device_report read_device(const storage::read_txn& txn, const gateway::account_config& account) {
-  constexpr std::size_t delivery_key_bytes = gateway::account_id::size + 2 * sizeof(std::uint64_t);
   device_report out{account.name, gateway::read_device_record(txn, account.id)};
   out.last.credential = describe_credential(account, out.last.credential);
   for (auto& each : out.last.credentials)
     each = describe_credential(account, each);
   gateway::scan_prefix(txn, gateway::table::deliveries, account.id.view(),
-                       [&](const storage::row& each) { out.queued += each.key.size() == delivery_key_bytes ? 1 : 0; });
+                       [&](const storage::row& each) { out.queued += gateway::count_deliveries(each); });
   gateway::scan_prefix(txn, gateway::table::refused, account.id.view(), [&](const storage::row&) { ++out.set_aside; });
   return out;
 }
