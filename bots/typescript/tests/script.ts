@@ -163,6 +163,7 @@ function inputVerbs(script: Script): Verbs {
     release: () => release,
     setting: (name: string) => c.config(name, 'unset'),
     header: (name: string) => c.header(name),
+    publish_parameter: (name: string) => c.publish(`news/${name}`, c.parameter(name), { retain: true }),
     callback: (type: string) => c.callback(type),
     progress: (text: string) => c.progress(text),
     required_setting: (name: string) => c.config(name),

@@ -27,6 +27,7 @@ from .gateway_clients import (
 )
 from .model import Finding, Message
 from .people import REQUEST_TIMEOUT_S, Person, json_lines
+from .topic_clients import TOPIC, TopicPublisher, TopicSubscriber
 
 FLEET_SIZE = 30
 
@@ -73,7 +74,9 @@ class Gateway(Server):
         self.readers.append(env.add(GatewayReader(self, account)))
         self.clients.append(WebhookReceiver(env, account, self.readers[-1], webhook_port))
         self.fleet = [HttpSender(env, each) for each in self.add_fleet()]
-        self.clients += self.fleet
+        publisher = TopicPublisher(env, self.add_account("meter", "off", "--publish", TOPIC))
+        self.dashboard = TopicSubscriber(env, self.add_account("dashboard", "off", "--subscribe", TOPIC), publisher)
+        self.clients += [*self.fleet, publisher, self.dashboard]
         env.cleanup.callback(self.close)
         self.start()
         for client in self.clients:
@@ -207,6 +210,7 @@ class Gateway(Server):
 
     def submit(self, rng: random.Random) -> None:
         """Gives one more message to each sender, and to one of the fleet, unless its backlog is full."""
+        self.dashboard.submit(3)
         for sender in *self.senders, rng.choice(self.fleet):
             if len(sender.backlog) < (IN_FLIGHT_MAX if isinstance(sender, MqttSender) else 3):
                 sender.submit(rng.choice(self.readers) if rng.random() < 0.5 else self.env.any_reader(rng))
@@ -224,7 +228,7 @@ class Gateway(Server):
         return message
 
     def is_drained(self) -> bool:
-        return not any(sender.backlog for sender in (*self.senders, *self.fleet))
+        return self.dashboard.is_drained() and not any(sender.backlog for sender in (*self.senders, *self.fleet))
 
     def drains(self) -> bool:
         return bool(poll(self.is_drained, REQUEST_TIMEOUT_S))

@@ -75,6 +75,11 @@ class MqttClient(Client):
         raise NotImplementedError
 
     def connect(self) -> None:
+        # Paho 1.6 forgets a PUBREC if it needs two attempts to reconnect. It would then repeat the PUBLISH in place of
+        # the PUBREL, which MQTT forbids and which a server must treat as a new message.
+        for packet in self.mqtt._out_messages.values():
+            if packet.state == paho.mqtt_ms_resend_pubrel:
+                packet.state = paho.mqtt_ms_wait_for_pubcomp
         with contextlib.suppress(OSError):
             self.has_socket = self.mqtt.connect("127.0.0.1", self.account.mqtt_port) == paho.MQTT_ERR_SUCCESS
 
@@ -175,14 +180,6 @@ class MqttSender(Sender, MqttClient):
             self.env.counts[f"repeated by {self.account.name}"] += 1
             if self.qos == 1:
                 message.duplicates_max += 1
-
-    def connect(self) -> None:
-        # Paho 1.6 forgets a PUBREC if it needs two attempts to reconnect. It would then repeat the PUBLISH in place of
-        # the PUBREL, which MQTT forbids and which a server must treat as a new message.
-        for packet in self.mqtt._out_messages.values():
-            if packet.state == paho.mqtt_ms_resend_pubrel:
-                packet.state = paho.mqtt_ms_wait_for_pubcomp
-        super().connect()
 
     def work(self) -> None:
         for message in self.oldest(IN_FLIGHT_MAX)[len(self.in_flight) :]:

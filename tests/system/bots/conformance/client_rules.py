@@ -1,10 +1,11 @@
-"""The rules for hooks, callbacks, progress and prints, which need a real node and a gateway."""
+"""The rules for hooks, publishes, callbacks, progress and prints, which need a real node and a gateway."""
 import json
 
 from tests.system.bots.conformance.scenario import SAY, SEND, Scenario
 
 from tests.system.gateway.described_http import Client, EventStream, texts
 from tests.system.gateway.gateway_fixture import Gateway
+from tests.system.gateway.mqtt_device import Device
 
 
 class ClientRules(Scenario):
@@ -43,6 +44,25 @@ class ClientRules(Scenario):
             self.assertIn(b"event: progress\n", lines)
             self.assertEqual(json.loads(next(lines).removeprefix(b"data: "))["text"], "ü\n")
         self.assertIn("17", texts(client.inbox()))
+
+    def test_a_hook_with_a_large_body_publishes_its_parameter(self):
+        gateway = Gateway(self.env.node, [self.env.node.url])
+        self.addCleanup(gateway.shut_down)
+        account = gateway.add_account("news", "--allow", "conformer", "--publisher", "conformer", "--ignore", "news/#")
+        self.env.order("bot", "config", "conformer", f"topics={account.permalink}")
+        (hook,) = gateway.command("gateway", "hook", "news", "in", "--to", f"conformer/box/{self.a}")
+        gateway.start()
+        script = json.dumps([["publish_parameter", "a b"]]).encode() + b" " * 100_000
+        for is_retained in False, True:
+            device = Device(gateway.ports["mqtt"], account)
+            self.addCleanup(device.close)
+            device.subscribe("news/#")
+            if not is_retained:
+                Client(gateway).request("POST", hook["path"] + "?a=1&a+b=%C3%BC%0A+%26", script, status=None)
+            packet = device.deliveries.pop() if device.deliveries else device.receive(60)
+            self.assertEqual(
+                (packet["topic"], packet["payload"].decode(), packet["retain"]), ("news/a b", "ü\n &", is_retained)
+            )
 
     def test_a_print_names_its_actor_and_appears_once(self):
         waits = (

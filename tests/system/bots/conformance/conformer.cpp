@@ -112,6 +112,8 @@ bool use_inputs(context& c, const std::string& verb, const std::string& text, co
     run.last = run.release;
   else if (verb == "header")
     run.last = c.header(text);
+  else if (verb == "publish_parameter")
+    c.publish("news/" + text, c.parameter(text), true);
   else if (verb == "callback")
     run.last = c.callback(text);
   else if (verb == "progress")

@@ -211,6 +211,9 @@ class Script(WorkflowSteps):
     def do_header(self, name):
         return self.c.header(name)
 
+    def do_publish_parameter(self, name):
+        self.c.publish("news/" + name, self.c.parameter(name), retain=True)
+
     def do_callback(self, type):
         return self.c.callback(type)
 
