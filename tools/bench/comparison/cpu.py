@@ -19,14 +19,14 @@ def own_seconds(pids: Iterable[int]) -> float:
 
 
 def seconds_with_descendants(pids: Iterable[int]) -> float:
-    """Includes the descendants that have exited."""
+    """Includes the descendants that have exited. A process that is listed and also a descendant counts once."""
     processes = {}
     for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             processes[pid] = stat(pid)
     family = list(pids)
     for parent in family:
-        family += [pid for pid, fields in processes.items() if int(fields[PARENT]) == parent]
+        family += [pid for pid, fields in processes.items() if int(fields[PARENT]) == parent and pid not in family]
     return sum(int(ticks) for pid in family for ticks in processes[pid][ALL_TIMES]) / os.sysconf("SC_CLK_TCK")
 
 
