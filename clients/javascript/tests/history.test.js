@@ -232,7 +232,8 @@ test('a paged store is refused rather than shown in part', async (t) => {
   await assert.rejects(open(paged), { code: 'store_damaged', message: /another store/ })
 })
 
-// The clients of these releases wrote the stores, and expected.json is what they reported. The identities exist only for this test.
+// The clients of these releases wrote the stores, and expected.json is what they reported, apart from `olderClients`. The identities
+// exist only for this test.
 const fixture = (name) => new URL(`stores/${name}`, import.meta.url)
 for (const [release, expected] of Object.entries(JSON.parse(readFileSync(fixture('expected.json'), 'utf8')))) {
   test(`a store of release ${release} opens whole without paging, and again with it`, async (t) => {
@@ -247,12 +248,7 @@ for (const [release, expected] of Object.entries(JSON.parse(readFileSync(fixture
         const messages = pagedHistory ? await me.historyPage() : me.history()
         const history = messages.map(({ text, link, chat, isRead, marks }) => ({ text, link, chat, isRead, marks }))
         const contacts = me.contacts.map(({ name }) => name)
-        // The other members have that release too.
-        const older = expected.groups.map((group) => ({
-          ...group,
-          olderClients: group.members.filter((who) => who !== permalink)
-        }))
-        assert.deepEqual({ permalink, device, pending, contacts, groups, history }, { ...expected, groups: older })
+        assert.deepEqual({ permalink, device, pending, contacts, groups, history }, expected)
       } finally {
         await me.close()
       }
