@@ -22,8 +22,7 @@ std::chrono::milliseconds receiver_idle_max() {
 }
 
 bool ignores_message(const account_config& account, const received& what) {
-  if (what.message.author.empty() ||
-      (what.message.type == bot_publish_type && std::ranges::contains(account.publishers, what.author)))
+  if (what.message.author.empty() || what.message.type == bot_publish_type)
     return false;
   if (what.may_become_readable()) // its type, and so its topic, is not known yet
     return ignores_author(account, what.author, what.from);

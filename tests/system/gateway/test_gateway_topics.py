@@ -11,7 +11,7 @@ import uuid
 import paho.mqtt.client as paho
 from tests.system.gateway.front_door import FrontDoor
 from tests.system.gateway.gateway_fixture import Account
-from tests.system.gateway.mqtt_device import V311, MqttTest
+from tests.system.gateway.mqtt_device import PUBCOMP, PUBREC, PUBREL, V311, MqttTest
 from tests.system.gateway.stock_clients import MOSQUITTO
 from tests.system.client.signet_client import mqtt
 from tests.system.support.forensics import count_marks
@@ -109,10 +109,26 @@ class Topics(MqttTest):
         self.gateway.restart()
         self.assertEqual(self.read_to_end(self.session(self.dash)), expected[50:])
 
+    def test_an_own_publish_keeps_its_place_among_the_waiting_deliveries_of_one_row(self):
+        self.change(self.dash, "--ignore", self.all)
+        self.session(self.dash).subscribe(self.all, qos=2)
+        self.publish_and_wait(*[b"held"] * 11, qos=2)  # one more than may be in flight
+        wait_for("the queue", lambda: self.queued_for(self.dash) == 11)
+        self.connect(self.dash).publish(self.topic, b"own")
+        self.publish_and_wait(b"last")
+        wait_for("the queue", lambda: self.queued_for(self.dash) == 13)
+        self.gateway.restart()
+        device = self.session(self.dash)
+        for _ in range(11):
+            (held,) = device.take()
+            device.answer(PUBREC, held["id"])
+            device.answer(PUBCOMP, device.expect(PUBREL)["id"])
+        self.assertEqual(device.read(2), [(self.topic, b"own"), (self.topic, b"last")])
+
     def test_the_publishes_of_a_bot_wait_until_it_is_a_publisher(self):
         program = self.node.directory / "crier.py"
         program.write_text(CRIER)
-        control = self.add_account("--publisher", "bob", "--publish", self.all, "--ignore", "end")
+        control = self.add_account("--publisher", "bob", "--publish", self.all, "--ignore", "end", "--ignore", "from/#")
         onlooker = self.subscriber(control, "from/#", "end")
         for words in ("deploy", program), ("config", "crier", f"topics={control.permalink}"):
             self.gateway.command("bot", *words, "--data", self.node.data)
@@ -121,7 +137,7 @@ class Topics(MqttTest):
         for each in topics[:2]:
             author.publish("to/crier", each.encode())
         wait_for("the refusal", lambda: f"{topics[1]}: " in self.state_of(control).get("refusal", ""))
-        self.change(control, "--publisher", "crier", "--ignore", "from/#")
+        self.change(control, "--publisher", "crier")
         author.publish("to/crier", topics[2].encode())
         self.assertEqual(reader.read(3), [(each, b"news") for each in topics])
         self.assertEqual(self.read_to_end(onlooker), [])
