@@ -97,9 +97,11 @@ test('a post with a reused number stays valid if its author is removed before th
   // The removal waits in the outbox, because a resumed room may handle the messages of two people in either order.
   const flush = t.mock.method(Sender.prototype, 'flush', () => {})
   const removed = owner.changeGroup(group.id, { remove: [anna.permalink] })
+  await until(async () => (await rowsOf(stores[0], 'out/')).some(({ type }) => type === 'Change'))
   node.signet(['bot', 'resume', 'room', '--data', node.path('data')])
   await has(owner, 'in time')
   flush.mock.restore()
+  for (const call of flush.mock.calls) call.this.flush()
   await Promise.all([removed, owner.send(group.id, 'last')])
 })
 
