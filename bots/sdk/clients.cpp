@@ -32,6 +32,8 @@ void context::publish(std::string_view topic, std::string_view body, bool retain
   const auto is_forbidden = [](unsigned char c) { return c == '+' || c == '#' || c < ' '; };
   if (topic.empty() || topic.starts_with('$') || std::ranges::any_of(topic, is_forbidden))
     throw error{"c.publish needs a topic without +, # and control characters that does not begin with $"};
+  if (topic.size() > 4'096 || std::ranges::count(topic, '/') >= 200)
+    throw error{"c.publish needs a topic of at most 4,096 bytes and 200 levels"};
   const auto account = permalink::parse(config("topics", ""));
   if (!account)
     throw error{

@@ -132,10 +132,11 @@ void unsettled_messages::discard_unwanted(bool is_urgent) {
     if (!is_unwanted)
       return;
     ++context_.shared.counts.messages_unwanted;
-    log_warning(
-        "unwanted_message_discarded", context_.subject(),
-        log_field("topic", item.topic) +
-            log_field("next", "subscribe to this topic, or discard it at once with signet gateway set --ignore"));
+    const auto* remedy = header.message.type == bot_publish_type
+                             ? "let this bot publish with signet gateway set --publisher"
+                             : "subscribe to this topic, or discard it at once with signet gateway set --ignore";
+    log_warning("unwanted_message_discarded", context_.subject(),
+                log_field("topic", item.topic) + log_field("next", remedy));
     readers_.note_settled(item.position);
     remove(each, true);
   });

@@ -47,6 +47,8 @@ def send_to_many(execution: Execution, people: Iterable[str], what: Any, type: s
 def publish(execution: Execution, topic: str, body: str | bytes, retain: bool) -> None:
     if not topic or topic.startswith("$") or "+" in topic or "#" in topic or not topic.isprintable():
         raise Error("c.publish needs a topic without +, # and control characters that does not begin with $")
+    if len(topic.encode()) > 4096 or topic.count("/") >= 200:
+        raise Error("c.publish needs a topic of at most 4,096 bytes and 200 levels")
     if not isinstance(body, (str, bytes)):
         raise Error("c.publish takes a text or bytes; for JSON, use json.dumps")
     head = dump_json({"topic": topic, "retain": bool(retain)}).encode() + b"\n"

@@ -35,6 +35,8 @@ export function composeObject(type: string, value: unknown, options: MessageOpti
 export function composePublish(topic: string, body: Body, retain: boolean): Outgoing {
   if (!/^(?!\$)[^+#\p{Cc}]+$/u.test(topic))
     throw new BotError('c.publish needs a topic without +, # and control characters that does not begin with $')
+  if (Buffer.byteLength(topic) > 4096 || topic.split('/').length > 200)
+    throw new BotError('c.publish needs a topic of at most 4,096 bytes and 200 levels')
   const head = Buffer.from(`${JSON.stringify({ topic, retain })}\n`)
   return { type: 'signet.publish', ...writeContent(Buffer.concat([head, readContent(writeContent(body))])) }
 }

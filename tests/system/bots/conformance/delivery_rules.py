@@ -30,6 +30,10 @@ class DeliveryRules(Scenario):
         self.assertEqual((due - start) % 1_000, 0)
         self.assertEqual(len({key for _, _, key in self.requests("ok")}), 2, "each run has its own keys")
 
+    def test_a_topic_that_the_gateway_would_refuse_fails_the_turn(self):
+        for name in "a/" * 199, "ü" * 2046:
+            self.fails("at most 4,096 bytes and 200 levels", ["publish_parameter", name])
+
     def test_an_invalid_schedule_fails_the_turn(self):
         self.fails("cron", ["cron", "t", "0 0 30 2 *", "UTC", []])
         self.fails("time zone", ["cron", "t", "* * * * *", "Mars/Olympus", []])
