@@ -79,7 +79,7 @@ void add_results(const storage::read_txn& txn, const last_turn& of, std::vector<
   std::uint32_t first = 0;
   for (const auto& earlier : std::span{std::get<committed_content>(record.entry.what).turns}.first(of.position))
     first += earlier.messages;
-  for (auto leaf = first; batch && leaf < first + of.turn.messages; ++leaf)
+  for (auto leaf = first; batch && leaf < first + count_handler_messages(of.turn); ++leaf)
     to.push_back(payload_of_message(txn, "reply", *batch, leaf));
 }
 

@@ -162,7 +162,7 @@ void bot_core::on(bot_answered&& event) {
 }
 
 void bot_core::write_what_has_ended() {
-  if (in_flight_ || queue_.write_at(steps_.count_quick_runs()) > scene_.now.steady)
+  if (in_flight_ || queue_.write_at(steps_.count_quick_runs(), hosts_.count_quick_turns()) > scene_.now.steady)
     return;
   std::vector<bot_turn> turns;
   std::vector<message_draft> drafts;
@@ -199,7 +199,7 @@ void bot_core::refused(const entry_result& answer) {
     if (bad != answer.outcomes.end())
       for (std::size_t at = 0; at < proposed_; ++at) {
         if (leaf < queue_.ended()[at].messages.size())
-          return queue_.take_back(at, "a message was refused: " + std::string{name(bad->code)});
+          return queue_.take_back(at, leaf, "a message was refused: " + std::string{name(bad->code)});
         leaf -= queue_.ended()[at].messages.size();
       }
   }
@@ -267,7 +267,7 @@ void bot_core::on(bot_tick&&) {
 }
 
 void bot_core::wake_when_needed() {
-  const auto write_at = in_flight_ ? never : queue_.write_at(steps_.count_quick_runs());
+  const auto write_at = in_flight_ ? never : queue_.write_at(steps_.count_quick_runs(), hosts_.count_quick_turns());
   const auto at = phase_ == phase::working ? std::min({try_at_, write_at, queue_.next_step(), hosts_.next_step(), steps_.next_step()}) : try_at_;
   if (at >= wake_at_)  // woken too early, we look again; an order for each change would leave thousands of them waiting
     return;

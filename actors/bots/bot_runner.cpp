@@ -238,7 +238,8 @@ void bot_state::row_is_bad(const storage::storage_failure& why) {
 }
 
 void bot_state::carry_out(const propose_for_bot& order) {
-  self_->request(services_.replica, services_.propose_timeout, propose_entry{order.entry})
+  // The replica answers every proposal, and a timeout would wake the clock's thread for each.
+  self_->request(services_.replica, caf::infinite, propose_entry{order.entry})
     .then([this, number = order.number](const entry_result& answer) { feed(bot_answered{number, answer}); },
           [this, number = order.number](const caf::error& why) {
             feed(bot_answered{number, std::unexpected(from_caf(why))});

@@ -187,7 +187,7 @@ private:
     out.request = request_of(found);
     out.result = result_of(found.turn);
     if (const auto txn = store_.read(); found.turn.messages > 0 && !storage::is_pruned(txn, found.index))
-      out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, found.turn.messages);
+      out.result.messages = messages_of(storage::load_batch(txn, found.index).batch, found.first_message, count_handler_messages(found.turn));
     const bool whole = has_results && add_actor_parts(found, out) && add_journal(found.turn, out.request) && is_whole(found, out);
     if (cause.timer.is_operator_call() && found.turn.marks.resumes)  // the node has answered that signal
       std::erase(out.result.mail, bots::receipt_of_signal(find_parked_tell(cause.timer, remembered_rows()).mail));
@@ -306,7 +306,7 @@ private:
     const bool seal_gone = found.turn.cause.what == bot_cause::kind::sealed && found.turn.cause.seal.index <= front_;  // it has another tree head now
     const bool had_handler = found.turn.seed != seed_without_handler;
     return had_handler && !found.gone && !seal_gone && !bots::is_rejection(found.turn.error) && !memory_gone_ && !(came && (came->type == gone_type || came->type == file_type)) &&
-           read.result.messages.size() == found.turn.messages &&
+           read.result.messages.size() == count_handler_messages(found.turn) &&
            !timers_gone_.contains({found.turn.cause.timer, found.turn.cause.due});
   }
 

@@ -186,6 +186,7 @@ void write_actor_parts(schema::TurnOfActor::Builder out, const bot_turn& turn) {
     to.setCall(mail->head.call);
     to.setDeadlineMs(value(mail->head.deadline));
     to.setAbout(person_as_data(mail->head.about));
+    to.setRoute(std::to_underlying(mail->route));
     to.setContent(as_data(mail++->content));
   }
   const bool has_span_row = turn.span && !is_continued;
@@ -221,7 +222,8 @@ bool read_actor_parts(schema::TurnOfActor::Reader in, bot_turn& turn) {
   read.each(in.getMail(), [&](auto mail) {
     const mail_head head{read.up_to(mail_head::kind::refusal, mail.getWhat()), mail.getCall(),
                          wall_ms{mail.getDeadlineMs()}, read.who(mail.getAbout())};
-    turn.mail.push_back({read.who(mail.getBot()), read.name(mail.getActor()), head, read.content(mail.getContent())});
+    turn.mail.push_back({read.who(mail.getBot()), read.name(mail.getActor()), head, read.content(mail.getContent()),
+                         read.up_to(head.answers() ? mail_route::none : mail_route::mailbox, mail.getRoute())});
   });
   read.each(in.getRows(), [&](auto row) {
     turn.rows.push_back(

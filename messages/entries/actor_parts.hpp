@@ -4,6 +4,7 @@
 
 #include "messages/ids.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,11 +34,14 @@ struct mail_head {
   bool answers() const { return what >= kind::answer; }
   bool operator==(const mail_head&) const = default;
 };
+/// The answer to a client's request can skip the mailbox. Its turn then ends with the reply, if the client gets one.
+enum class mail_route : std::uint8_t { mailbox, reply, none };
 struct bot_mail {
   permalink bot;
   std::string actor;
   mail_head head;
   bytes content; ///< type ‖ 0 ‖ body; empty: gone
+  mail_route route = mail_route::mailbox;
   bool operator==(const bot_mail&) const = default;
 };
 /// Where the log holds a mail.
@@ -81,6 +85,11 @@ std::size_t each_actor_part(auto& turns, const auto& visit) {
 }
 std::size_t count_items(const auto& turns) {
   return each_actor_part(turns, [](const auto&...) {});
+}
+/// The messages of a turn without the replies that the node has appended.
+std::uint32_t count_handler_messages(const auto& turn) {
+  const auto replies = static_cast<std::uint32_t>(std::ranges::count(turn.mail, mail_route::reply, &bot_mail::route));
+  return turn.messages - std::min(replies, turn.messages);
 }
 inline const permalink& person_of(const bot_mail& mail) { return mail.head.about; }
 inline const permalink& person_of(const bot_row_change& row) { return row.about; }

@@ -222,6 +222,7 @@ struct TurnOfActor {
     deadlineMs @4 :UInt64;
     about @5 :Identity.Permalink;  # Its content goes with this person. May be empty.
     content @6 :Data;        # type · 0x00 · body. Empty: gone.
+    route @7 :UInt8;         # mailbox; from level 5, for an answer to a client: a message at the end of this turn, or nowhere
   }
   struct Row {
     key @0 :Text;            # TABLE/KEY. A key without a slash belongs to the node: messages/entries/invocation.hpp.

@@ -16,6 +16,8 @@ mailbox_key box_of(const permalink& bot, const permalink& actor, const mail_plac
 void write_part(write_txn& txn, const mail_key& item, const bot_turn& turn, const bot_mail& mail) {
   if (mail.bot != item.bot && is_removed_bot(txn, mail.bot)) // an answer; apply has refused other mail
     return;
+  if (mail.route != mail_route::mailbox)
+    return;
   const auto to = id_of_actor(mail.actor);
   const mail_place place{item.place.index, item.place.item, mail.head.answers()};
   // A cancellation travels as an answer, and may be the first mail of its actor.

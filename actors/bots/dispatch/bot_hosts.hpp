@@ -25,6 +25,8 @@ public:
   steady_ms next_step() const;
   /// Of those that are ready, as many as the hosts take.
   void begin_turns();
+  /// The running turns that are expected to end at once.
+  std::size_t count_quick_turns() const;
 
   void on(bot_host_ready&& event);
   void on(bot_host_ended&& event);

@@ -138,6 +138,14 @@ void bot_hosts::note_use_of_files(const host& where, const permalink& user, bots
   }
 }
 
+std::size_t bot_hosts::count_quick_turns() const {
+  std::size_t out = 0;
+  for (const auto& [id, each] : hosts_)
+    if (each.expected_ms <= each.turns.size() * context_.rules.quick_turn_delay_ms)
+      out += each.turns.size();
+  return out;
+}
+
 std::uint64_t bot_hosts::expected_ms(const loaded_conversation& where) const {
   const auto found = turn_ms_.find(kind_of(where.party.actor));
   return found == turn_ms_.end() ? context_.rules.unmeasured_turn_ms : found->second;

@@ -3,6 +3,7 @@
 #include "actors/bots/records/client_calls.hpp"
 #include "actors/bots/records/mail_content.hpp"
 #include "actors/bots/scheduler/actor_turns.hpp"
+#include "actors/bots/scheduler/client_replies.hpp"
 #include "actors/bots/scheduler/request_calls.hpp"
 #include "invocation_rules.hpp"
 #include "messages/entries/actor_request.hpp"
@@ -12,13 +13,7 @@
 namespace signet {
 namespace {
 
-constexpr std::uint64_t late_refusal_ms = 1'000;
 constexpr std::string_view closed_callback_sentence = "This link has expired or has already been used.";
-
-struct refusal_body {
-  std::string sentence{};
-  SIGNET_JSON_FIELDS(sentence)
-};
 
 /// What the signal of a callback says about it. Stored data: below feature level 5, it has only the invocation.
 struct used_callback {
@@ -60,7 +55,8 @@ public:
       context_.orders.emplace_back(
           tell_of_bot{"request_refused", actor_of_user(turn_.user), "a request was refused: " + why.context});
       const bool is_refusal = why.code == ec::banned || (request && !request->callback.empty());
-      refuse(is_refusal ? refusal_type : failure_type, why.context, message.link);
+      messages_.push_back(
+          refusal_to_client(person_, is_refusal ? refusal_type : failure_type, why.context, message.link));
       return end(turn_span::role::request);
     }
     const bool is_hook = request->headers.contains(std::string{hook_header}) && has_outcomes();
@@ -89,25 +85,9 @@ public:
   }
 
   void respond(const bots::actor_mail& answer) {
-    const bot_cause request{.position = inbox_position{answer.call % hook_bit}, .timer = {}, .seal = {}};
-    // A program could answer a call that nobody has made.
-    if (answer.type.empty() || value(request.position) == 0 ||
-        request.position > queue_.find(turn_.user)->ahead.handled)
-      return end(turn_span::role::response);
-    if (!answer.about.is_zero() && answer.about != turn_.user && is_subject_of(turn_.user, answer.about))
-      person_ = answer.about;
-    const auto reply_to =
-        std::get<bots::message_arrived>(context_.reads.content_of(turn_.user, request, false).what).link;
-    // The sender of a webhook has been told by now that its event was accepted.
-    if (answer.kind == bots::mail_kind::refusal && !content_.is_failure &&
-        value(turn_.now) >= value(context_.reads.arrival_of(request)) + late_refusal_ms)
-      context_.orders.emplace_back(tell_of_bot{
-          "request_refused", answer.actor,
-          "a request was refused after a delay, so its sender may not know; see: signet trace " + reply_to.hex()});
-    if (answer.kind == bots::mail_kind::refusal)
-      refuse(content_.is_failure ? failure_type : refusal_type, as_text(answer.body), reply_to);
-    else if (!answer.body.empty() || (answer.call & confirm_bit) != 0)
-      reply(answer.type, answer.body, reply_to);
+    const auto handled = queue_.find(turn_.user)->ahead.handled;
+    if (auto reply = reply_to_client(context_, turn_.user, handled, answer, content_.is_failure))
+      messages_.push_back(std::move(*reply));
     end(turn_span::role::response);
   }
 
@@ -188,16 +168,6 @@ private:
     content.id = extend_path(path_of(context_.standing.id, turn_, content_.what, {}), actor);
     content.trace = turn_.trace_of_children();
     turn_.mail.push_back({context_.standing.id, actor, head, encode_mail(content)});
-  }
-
-  void reply(std::string_view type, bytes_view body, const link& reply_to) {
-    messages_.push_back(
-        {person_, std::string{type}, type == "text" ? "" : "application/json", to_bytes(body), {}, reply_to});
-  }
-
-  void refuse(std::string_view type, std::string_view sentence, const link& reply_to) {
-    constexpr std::size_t sentence_bytes_max = 16UL * 1024; // with JSON's escapes, it still fits a message
-    reply(type, as_bytes(to_json_text(refusal_body{std::string{sentence.substr(0, sentence_bytes_max)}})), reply_to);
   }
 
   scheduler_context& context_;

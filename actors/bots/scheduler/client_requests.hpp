@@ -3,8 +3,7 @@
 // client's conversation.
 //
 //   conversation   turns the message into a call, and does not wait for it
-//   actor          answers, refuses or fails as for any call
-//   conversation   sends the outcome as a reply to the message
+//   actor          answers, refuses or fails as for any call; client_replies.hpp makes the reply of that
 //
 // A client cancels a request by its link. Its conversation then cancels that call, as an actor would.
 //

@@ -2,6 +2,7 @@
 
 #include "actors/bots/scheduler/actor_turns.hpp"
 #include "actors/bots/scheduler/cancellations.hpp"
+#include "actors/bots/scheduler/client_replies.hpp"
 #include "actors/bots/scheduler/outcomes.hpp"
 #include "actors/bots/scheduler/recurring_timers.hpp"
 #include "actors/bots/scheduler/signals.hpp"
@@ -368,6 +369,7 @@ void conversation_queue::end_turn(bot_turn turn, std::vector<bots::outgoing> mes
     final_checkpoints->move_results_to_rows(turn);
   if (turn.is_final())
     set_next_run(context_, *this, turn, checkpoints ? checkpoints->attempt_time() : turn.now);
+  append_replies(context_, turn, messages);
   // Mail waits only if its sender's kind has the backlog, which must not delay other kinds.
   const bool can_wait = turn.what == bot_turn::outcome::done && !turn.letter && messages.empty() &&
                         turn.timers.empty() && results.empty() && !turn.marks.keeps_wait &&
@@ -441,7 +443,9 @@ void conversation_queue::written(std::size_t count) {
     update(user);
 }
 
-void conversation_queue::take_back(std::size_t at, const std::string& why) {
+void conversation_queue::take_back(std::size_t at, std::size_t message, const std::string& why) {
+  if (message >= count_handler_messages(ended()[at].turn)) // its client has just been erased
+    return unwritten_.remove_replies_of(at);
   auto turn = ended()[at].turn;
   if (turn.continues_step()) { // the step counts, and the turn fails when it has run again
     auto& where = reload(turn.user, at);

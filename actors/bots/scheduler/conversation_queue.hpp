@@ -88,11 +88,13 @@ public:
 
   // Writing turns.
   const std::deque<ended_turn>& ended() const { return unwritten_.all(); }
-  steady_ms write_at(std::size_t quick_steps) const { return unwritten_.write_at(ready_.size(), quick_steps); }
+  steady_ms write_at(std::size_t quick_steps, std::size_t quick_turns) const {
+    return unwritten_.write_at(ready_.size(), quick_steps, quick_turns);
+  }
   /// The first `count` of ended() are durable.
   void written(std::size_t count);
-  /// Fails a turn that apply has refused, and discards the later turns of its conversation.
-  void take_back(std::size_t at, const std::string& why);
+  /// Fails a turn whose message apply has refused, and discards the later turns of its conversation.
+  void take_back(std::size_t at, std::size_t message, const std::string& why);
   /// Drops the turns of users who were erased meanwhile, which apply refuses. False: there are none.
   bool drop_turns_of_erased();
 

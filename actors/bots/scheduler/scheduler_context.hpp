@@ -30,6 +30,7 @@ struct bot_rules {
   std::uint64_t unmeasured_turn_ms = 10;   ///< is expected of a kind until one of its turns has succeeded
   std::uint64_t step_outcome_delay_ms = 4; ///< see unwritten_turns::write_at
   std::uint64_t continuation_ms = 50;      ///< for the turn that a program runs after a step; then only the step counts
+  std::uint64_t quick_turn_delay_ms = 2;   ///< likewise; a turn is quick if its kind takes at most this long
   std::uint64_t backlog_delay_ms = 20;     ///< likewise
   std::size_t backlog_min = 16;            ///< likewise
   std::uint64_t step_stop_ms = 5'000;      ///< for a step to stop; then its process is replaced

@@ -1,6 +1,7 @@
 #include "actors/bots/scheduler/unwritten_turns.hpp"
 
 #include "actors/bots/records/step_timers.hpp"
+#include "actors/bots/scheduler/client_replies.hpp"
 #include "actors/bots/scheduler/loaded_conversation.hpp"
 #include "actors/bots/scheduler/turn_judge.hpp"
 
@@ -23,7 +24,7 @@ bool unwritten_turns::has_handled(const permalink& user, const bot_cause& cause)
   });
 }
 
-steady_ms unwritten_turns::write_at(std::size_t ready, std::size_t quick_steps) const {
+steady_ms unwritten_turns::write_at(std::size_t ready, std::size_t quick_steps, std::size_t quick_turns) const {
   if (turns_.empty())
     return never;
   const bool is_small = turns_.size() < context_.rules.unwritten_max / 4 && size_bytes_ < bot_entry_bytes_full / 4;
@@ -38,7 +39,9 @@ steady_ms unwritten_turns::write_at(std::size_t ready, std::size_t quick_steps) 
   const auto is_outcome = [](const ended_turn& each) {
     return std::ranges::any_of(each.turn.timers, &timer_name::is<timers::step_outcome>, &bot_timer::name);
   };
-  return std::ranges::all_of(turns_, is_outcome) ? turns_.front().ended_at + context_.rules.step_outcome_delay_ms
+  if (std::ranges::all_of(turns_, is_outcome))
+    return turns_.front().ended_at + context_.rules.step_outcome_delay_ms;
+  return turns_.size() < quick_turns && is_small ? turns_.front().ended_at + context_.rules.quick_turn_delay_ms
                                                  : steady_ms{};
 }
 
@@ -72,6 +75,8 @@ void unwritten_turns::remove(const permalink& user, std::size_t from) {
     if (each.turn.user == user)
       rows_.add(each.turn);
 }
+
+void unwritten_turns::remove_replies_of(std::size_t at) { remove_replies(turns_.at(at).turn, turns_.at(at).messages); }
 
 void unwritten_turns::clear() {
   rows_.clear();

@@ -38,12 +38,15 @@ public:
   /// When they are to be proposed. The outcome of a step waits briefly, so that it shares a commit with the turn that
   /// it causes. So do turns that can wait, while many conversations are `ready`, because more turns will follow.
   /// Continued steps wait in the same way, while they are fewer than the `quick_steps` that are about to end.
-  steady_ms write_at(std::size_t ready, std::size_t quick_steps) const;
+  /// So do all turns, more briefly, while they are fewer than the `quick_turns`.
+  steady_ms write_at(std::size_t ready, std::size_t quick_steps, std::size_t quick_turns) const;
 
   const ended_turn& push(ended_turn ended);
   ended_turn pop();
   /// Removes the turns of this user from the position `from` on.
   void remove(const permalink& user, std::size_t from);
+  /// The answers of this turn then go through the mailboxes of their clients.
+  void remove_replies_of(std::size_t at);
   void clear();
 
 private:

@@ -84,7 +84,7 @@ void work_finder::follow(const bot_turn& turn) {
     has_timers_ = true;
     timers_read_.reset();
   }
-  has_mail_ = has_mail_ || !turn.mail.empty();
+  has_mail_ = has_mail_ || std::ranges::contains(turn.mail, mail_route::mailbox, &bot_mail::route);
   if (!turn.seals.empty())
     seals_at_ = std::min(seals_at_, context_.now.steady + look_for_seals_every_ms);
 }

@@ -47,6 +47,7 @@ struct stage {
   std::deque<answer_bot_checkpoint> checkpoint_answers;
   std::set<std::string> lack_interpreter;  ///< nodes
   std::uint64_t unmeasured_turn_ms = 0;    ///< so a host is given many turns from the beginning
+  std::uint64_t quick_turn_delay_ms = 0;   ///< so a turn is proposed as soon as it has ended
   std::vector<tell_of_bot> told;
   steady_ms wake = never;
   std::uint64_t term = 0, entries = 0;
@@ -123,6 +124,7 @@ struct stage {
   // -- the node --------------------------------------------------------------------------------------------------------
   void start(bot_rules rules = {}) {
     rules.unmeasured_turn_ms = unmeasured_turn_ms;
+    rules.quick_turn_delay_ms = quick_turn_delay_ms;
     core = std::make_unique<bot_core>(bot(), world.cluster, keys.sign, reads, world.random, rules);
     lead(true);
   }
