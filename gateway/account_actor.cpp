@@ -1,6 +1,7 @@
 #include "gateway/account_actor.hpp"
 
 #include "actors/supervision/guard.hpp"
+#include "actors/supervision/scheduler.hpp"
 #include "gateway/service/account.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -29,6 +30,7 @@ using account_actor = caf::typed_actor<caf::reacts_to<account_message>>;
 struct input_sender {
   caf::actor_addr to;
   void operator()(account_input what) const {
+    const reserve_ready_actor on_this_thread{fiber_thread::of_caller() != nullptr ? 1 : 0};
     if (const auto actor = caf::actor_cast<account_actor>(to))
       caf::anon_send(actor, account_message{std::move(what)});
   }

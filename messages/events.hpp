@@ -47,6 +47,7 @@ struct propose_entry {
   bool idempotent = false;
   /// What a batch entry holds, if it was verified in this process: spares apply to hash and parse it again. May be null.
   std::shared_ptr<const verified_batch> verified{};
+  bool is_followed = false;  ///< by another entry at once, so it waits briefly to share that commit
 };
 
 /// After an entry was refused with this error: whether it could still be written into the reserved space.

@@ -226,7 +226,7 @@ bool connection::decode_some() {
       return false;
     std::optional<reserve_ready_actor> on_this_thread;
     if (reading_as_ == link_state::attached && batch.credit <= inline_bytes_max)
-      on_this_thread.emplace();
+      on_this_thread.emplace(3); // a session, the registry of senders, and a sender
     caf::anon_send(session_, std::move(batch));
   }
   if (wrong)

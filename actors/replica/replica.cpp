@@ -17,6 +17,7 @@ namespace {
 using namespace std::chrono_literals;
 // raft_timeout() of a leader may stay in the past; without a floor the timer would spin.
 constexpr auto tick_when_overdue = 5ms;
+constexpr auto following_entry_wait = 20ms;
 constexpr auto tick_after_max = 1'000ms;
 constexpr std::uint64_t secret_asked_again_ms = 5'000;
 // Whoever asks waits for less.
@@ -82,7 +83,8 @@ caf::result<entry_result> replica_state::propose(const propose_entry& request) {
   }
   auto promise = self_->make_response_promise<entry_result>();
   waiting_.emplace(static_cast<std::uint64_t>(*ticket), waiting_proposal{promise, std::chrono::steady_clock::now()});
-  ask_for_turn();
+  awaits_entry_ = request.is_followed;
+  awaits_entry_ ? arm_tick() : ask_for_turn();
   return promise;
 }
 
@@ -241,7 +243,7 @@ void replica_state::ask_for_turn() {
 }
 
 void replica_state::turn() {
-  turn_pending_ = false;
+  turn_pending_ = awaits_entry_ = false;
   auto credits = std::exchange(credits_, {});
   auto done = services_.replicator->turn(services_.clock->steady(), services_.clock->wall(),
                                          [this](auto frames) { send_frames(std::move(frames)); },
@@ -322,7 +324,7 @@ void replica_state::tick() {
   const auto now = services_.clock->steady();
   if (value(now) >= armed_for_)  // else one that an earlier one has overtaken
     tick_pending_ = false;
-  if (services_.replicator->next_timeout() <= now)
+  if (awaits_entry_ || services_.replicator->next_timeout() <= now)
     turn();
   announce(services_.replicator->applied());
   answer_operators();
@@ -338,7 +340,8 @@ void replica_state::tick() {
 
 void replica_state::arm_tick() {
   const auto now = value(services_.clock->steady()), due = value(services_.replicator->next_timeout());
-  const auto after = due > now ? std::chrono::milliseconds(std::min<std::uint64_t>(due - now, tick_after_max.count())) : tick_when_overdue;
+  const auto after_max = awaits_entry_ ? following_entry_wait : tick_after_max;
+  const auto after = due > now ? std::chrono::milliseconds(std::min<std::uint64_t>(due - now, after_max.count())) : tick_when_overdue;
   const auto at = now + static_cast<std::uint64_t>(after.count());
   if (std::exchange(tick_pending_, true) && armed_for_ <= at)
     return;

@@ -101,6 +101,7 @@ private:
   std::string told_role_;
   std::uint64_t armed_for_ = 0;  // ms of the clock
   bool turn_pending_ = false, tick_pending_ = false;
+  bool awaits_entry_ = false;  // a proposal waits for the next one, or for the next tick
   bool has_secret_ = true;
   steady_ms secret_asked_{};
   std::uint64_t turns_ = 0, answers_ = 0, refused_ = 0, frames_in_ = 0, frames_out_ = 0, frames_unsent_ = 0;

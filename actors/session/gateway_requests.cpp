@@ -12,7 +12,8 @@ bool gateway_requests::take(const gateway_frame& request) {
   switch (request.what) {
     case gateway_frame::kind::status: answer(request.number, find_status(services_.disk->read())); return true;
     case gateway_frame::kind::read: return read_rows(request.number, request.content);
-    case gateway_frame::kind::write: return write(request.number, request.content);
+    case gateway_frame::kind::write: return write(request.number, request.content, false);
+    case gateway_frame::kind::write_before_batch: return write(request.number, request.content, true);
     default: return false;
   }
 }
@@ -60,18 +61,18 @@ bool gateway_requests::read_rows(std::uint32_t number, bytes_view request) {
   return true;
 }
 
-bool gateway_requests::write(std::uint32_t number, bytes_view request) {
+bool gateway_requests::write(std::uint32_t number, bytes_view request, bool is_followed) {
   const aligned_bytes copy{request};
   const auto entry = read_entry(copy.view());
   const auto* const update = entry ? std::get_if<gateway_update>(&entry->what) : nullptr;
   if (update == nullptr || update->gateway != key_)
     return false;
-  propose(number, share(gateway_updated_entry(*update)), false);
+  propose(number, share(gateway_updated_entry(*update)), false, is_followed);
   return true;
 }
 
 /// Acknowledgements are saves too, so they continue while the disk is nearly full. The gateway then takes no new data.
-void gateway_requests::propose(std::uint32_t number, const shared_bytes& entry, bool uses_reserve) {
+void gateway_requests::propose(std::uint32_t number, const shared_bytes& entry, bool uses_reserve, bool is_followed) {
   const auto finish = [this, number, uses_reserve](ec code, log_index written) {
     auto status = find_status(services_.disk->read());
     status.error = code == ec::ok ? "" : name(code);
@@ -80,12 +81,12 @@ void gateway_requests::propose(std::uint32_t number, const shared_bytes& entry, 
     answer(number, status);
   };
   // The replica answers every proposal, and a timeout would wake the clock's thread for each.
-  self_->request(services_.replica, caf::infinite, propose_entry{entry, uses_reserve, true})
+  self_->request(services_.replica, caf::infinite, propose_entry{entry, uses_reserve, true, nullptr, is_followed})
       .then([finish](const entry_result& applied) { finish(applied.code, applied.index); },
             [=, this](const caf::error& why) {
               const auto problem = from_caf(why);
               if (!uses_reserve && may_use_reserve(problem))
-                return propose(number, entry, true);
+                return propose(number, entry, true, false);
               finish(problem.code, {});
             });
 }

@@ -21,8 +21,8 @@ public:
 
 private:
   bool read_rows(std::uint32_t number, bytes_view request);
-  bool write(std::uint32_t number, bytes_view request);
-  void propose(std::uint32_t number, const shared_bytes& entry, bool uses_reserve);
+  bool write(std::uint32_t number, bytes_view request, bool is_followed);
+  void propose(std::uint32_t number, const shared_bytes& entry, bool uses_reserve, bool is_followed);
   admin::gateway_status find_status(const storage::read_txn& txn) const;
   void answer(std::uint32_t number, const admin::gateway_status& status, bytes_view rows = {});
 

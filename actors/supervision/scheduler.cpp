@@ -100,8 +100,8 @@ void run_job(caf::resumable* job, caf::execution_unit& unit, job_queue& queue, s
 /// A thread outside the pool, while it runs a reserved actor. It has other duties, so its work is bounded.
 class guest final : public caf::execution_unit {
 public:
-  guest(caf::actor_system& system, job_queue& queue, caf::resumable* first)
-      : execution_unit{&system}, queue_{queue}, next_{first} {}
+  guest(caf::actor_system& system, job_queue& queue, caf::resumable* first, int actors_max)
+      : execution_unit{&system}, queue_{queue}, next_{first}, actors_left_{actors_max} {}
 
   void exec_later(caf::resumable* job) override {
     if (actors_left_ > 0 && next_ == nullptr && claims_next_job())
@@ -122,10 +122,10 @@ private:
 
   job_queue& queue_;
   caf::resumable* next_;
-  int actors_left_ = 3; // a session, the registry of senders, and a sender
+  int actors_left_;
 };
 
-thread_local bool may_reserve = false;
+thread_local int reservable_actors = 0;
 thread_local std::optional<guest> reserved;
 
 class worker final : public caf::execution_unit {
@@ -155,8 +155,8 @@ public:
   void enqueue(caf::resumable* job) override {
     if (running_unit != nullptr && &running_unit->system() == &system())
       running_unit->exec_later(job);
-    else if (may_reserve && !reserved && queue_.is_idle(num_workers()))
-      reserved.emplace(system(), queue_, job);
+    else if (reservable_actors > 0 && !reserved && queue_.is_idle(num_workers()))
+      reserved.emplace(system(), queue_, job, reservable_actors);
     else
       queue_.push(job, false);
   }
@@ -197,8 +197,8 @@ private:
 
 caf::actor_system::module* make_scheduler(caf::actor_system& system) { return new sleeping_scheduler{system}; }
 
-reserve_ready_actor::reserve_ready_actor() { may_reserve = true; }
-reserve_ready_actor::~reserve_ready_actor() { may_reserve = false; }
+reserve_ready_actor::reserve_ready_actor(int actors_max) { reservable_actors = actors_max; }
+reserve_ready_actor::~reserve_ready_actor() { reservable_actors = 0; }
 
 void run_reserved_actor() {
   if (!reserved)

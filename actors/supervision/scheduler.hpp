@@ -15,12 +15,13 @@ caf::actor_system::module* make_scheduler(caf::actor_system& system);
 /// which must call run_reserved_actor() before it next waits. That saves the wake-up of a worker.
 class reserve_ready_actor {
 public:
-  reserve_ready_actor();
+  /// `actors_max` includes those that it passes a message to.
+  explicit reserve_ready_actor(int actors_max);
   ~reserve_ready_actor();
   reserve_ready_actor(const reserve_ready_actor&) = delete;
 };
 
-/// Runs the actor that is reserved for this thread, and a few actors that it passes a message to.
+/// Runs the actor that is reserved for this thread, if there is one.
 void run_reserved_actor();
 
 } // namespace signet

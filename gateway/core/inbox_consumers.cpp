@@ -25,8 +25,8 @@ std::set<std::string> inbox_consumers::reader_names() const {
 
 bool inbox_consumers::needs(const inbox_consumer& consumer, const received& message) const {
   return (message.message.type == bot_publish_type) == (consumer.reader() == bot_publish_reader) &&
-         !readers_.has_done(consumer.reader(), message.message.position) &&
-         !members_.at(&consumer).given.contains(message.id) && consumer.matches(message);
+         consumer.matches(message) && !readers_.has_done(consumer.reader(), message.message.position) &&
+         !members_.at(&consumer).given.contains(message.id);
 }
 
 bool inbox_consumers::holds(const message_id& id) const {

@@ -12,8 +12,8 @@ std::vector<message_id> keep_late_replies(account_context& context, std::span<co
     if (!request || each->may_become_readable())
       continue;
     const auto reply = [&] {
-      return stored_reply{id_text(each->id), person_of_reply(account, *each),
-                          each->local_expiry(context.now(), context.wall()), message_json(account, *each)};
+      return stored_reply{person_of_reply(account, *each), each->local_expiry(context.now(), context.wall()),
+                          message_json(account, *each)};
     };
     const auto name = request_key_name(account, each->author, *request);
     const auto txn = context.shared.disk.read();

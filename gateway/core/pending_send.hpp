@@ -11,14 +11,17 @@ class pending_send : public std::enable_shared_from_this<pending_send> {
 public:
   handoff<bool> is_key_known;
   handoff<send_outcome> outcome;
+  client_core::deadline decided_at{}; ///< when the outcome came
   handoff<received_ptr> reply;
   handoff<std::string> stall_cause; ///< from withdraw()
 
   // These run in the actor.
   void await_reply(inbox_window& inbox, const permalink& from) {
     waiter_ = std::make_shared<reply_waiter>(from, [weak = weak_from_this()](received_ptr message) {
-      if (const auto self = weak.lock())
+      if (const auto self = weak.lock()) {
         self->reply.put(std::move(message));
+        self->outcome.wake();
+      }
     });
     inbox.add(waiter_);
   }
@@ -46,12 +49,13 @@ public:
 private:
   send_queue::callback on_outcome(inbox_window& inbox) {
     return [self = shared_from_this(), &inbox](const send_outcome& sent) {
-      if (self->waiter_ && !sent.refusal && sent.reply.empty()) {
+      const bool awaits_reply = self->waiter_ && !sent.refusal && sent.reply.empty();
+      self->decided_at = in({});
+      awaits_reply && !sent.is_repeat ? self->outcome.put_without_waking(sent) : self->outcome.put(sent);
+      if (awaits_reply)
         self->waiter_->expect(sent.link);
-        if (sent.is_repeat)
-          inbox.add_from_start(self->waiter_);
-      }
-      self->outcome.put(sent);
+      if (awaits_reply && sent.is_repeat)
+        inbox.add_from_start(self->waiter_);
     };
   }
 

@@ -139,9 +139,18 @@ void send_queue::advance() {
     start({send_request::kind::review});
   } else if (!has_unfinished_ && !has_in_flight_ && queued_.empty()) {
     maintain_connection();
-  } else if (context_.is_due(retry_at_)) {
+  } else if (context_.is_due(retry_at_) && !is_collecting()) {
     start_round();
   }
+}
+
+/// A round costs about as much as ten messages. After large rounds, a small one therefore waits briefly for more.
+bool send_queue::is_collecting() {
+  constexpr std::chrono::milliseconds delay_max{3};
+  constexpr std::size_t worthwhile_messages = 8;
+  return !has_unfinished_ && !has_in_flight_ &&
+         queued_.size() < std::min(recent_round_messages_ / 2, worthwhile_messages) &&
+         !context_.is_due(queued_.front().queued_at + delay_max);
 }
 
 /// A round that has not failed yet counts too, because it waits long for nodes that hang.
@@ -177,6 +186,7 @@ void send_queue::start_round() {
     recipients.insert(queued_.front().to);
     request.messages.push_back(std::move(queued_.front()));
   }
+  recent_round_messages_ = std::max(request.messages.size(), 3 * recent_round_messages_ / 4);
   request.leaves_in_flight = failures_ == 0 && (!queued_.empty() || request.messages.size() >= pipelined_messages_min);
   request.finds_watchers = !context_.presence.is_watched;
   start(std::move(request));

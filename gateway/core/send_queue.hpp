@@ -42,6 +42,7 @@ private:
   };
   std::optional<accepted_key> find_accepted(const std::string& name) const;
   void finish_review(bool is_complete);
+  bool is_collecting();
   void start_round();
   void maintain_connection();
   void start(send_request request);
@@ -61,6 +62,7 @@ private:
   std::uint64_t reviews_ = 0;
   bool is_connected_ = false, has_in_flight_ = false;
   bool has_unfinished_ = false; // signed messages wait in a lane, or the last attempt to connect has failed
+  std::size_t recent_round_messages_ = 0;
   std::uint64_t failures_ = 0;
   std::string stall_reason_;
   std::optional<error> exclusion_; // the cluster does not admit the account

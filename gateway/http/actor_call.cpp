@@ -19,15 +19,20 @@ struct refusal_fields {
   SIGNET_JSON_FIELDS(sentence)
 };
 
-actor_outcome outcome_in(const std::string& reply_json) {
+actor_outcome outcome_of_answer(std::string_view type, std::string body) {
   using enum actor_outcome::kind;
-  const auto reply = read_json<reply_fields>(parse_json(reply_json));
-  if (reply.type.empty())
+  if (type.empty())
     return {};
-  if (reply.type == refusal_type || reply.type == failure_type)
-    return {reply.type == refusal_type ? refused : failed, read_json<refusal_fields>(parse_json(reply.text)).sentence};
-  return {answered, reply.text + std::string{as_text(from_base64(reply.base64).value_or(bytes{}))},
-          reply.type != "text"};
+  if (type == refusal_type || type == failure_type)
+    return {type == refusal_type ? refused : failed, read_json<refusal_fields>(parse_json(body)).sentence};
+  return {answered, std::move(body), type != "text"};
+}
+
+actor_outcome outcome_in(const send_answer& answer) {
+  if (const auto& fresh = answer.fresh; fresh && fresh->message.unreadable.empty() && in({}) < fresh->expires)
+    return outcome_of_answer(fresh->message.type, fresh->message.body);
+  const auto reply = read_json<reply_fields>(parse_json(answer.sent.reply));
+  return outcome_of_answer(reply.type, reply.text + std::string{as_text(from_base64(reply.base64).value_or(bytes{}))});
 }
 
 /// W3C Trace Context: a long list loses its last members, and an invalid one does not fail the request.
@@ -41,17 +46,15 @@ std::optional<std::string> passable_tracestate(std::string text) {
 
 /// A reply that was stored when it arrived may still be in the inbox.
 void acknowledge_stored_reply(const exchange& at, const send_answer& answer) {
-  if (answer.fresh || answer.sent.reply.empty())
-    return;
   if (const auto id = parse_message_id(read_json<reply_fields>(parse_json(answer.sent.reply)).id))
     at.post(input::messages_acknowledged{{*id}, std::make_shared<handoff<status>>(), true});
 }
 
 void respond_to_call(const exchange& at, const send_answer& answer, const outcome_responder& respond) {
-  const bool is_wanted = at.is_wanted();
+  const bool is_stored_reply_wanted = !answer.fresh && !answer.sent.reply.empty() && at.is_wanted();
   respond_with_reply(at, answer, [&] {
-    const bool is_taken = respond(answer, outcome_in(answer.sent.reply));
-    if (is_taken && is_wanted)
+    const bool is_taken = respond(answer, outcome_in(answer));
+    if (is_taken && is_stored_reply_wanted)
       acknowledge_stored_reply(at, answer);
     return is_taken;
   });
@@ -116,16 +119,15 @@ status check_open_to_clients(const exchange& at, const actor_call& call, bool is
 }
 
 status call_actor(const exchange& at, const actor_call& call, const outcome_responder& respond) {
-  if (call.is_kept_open)
-    share_late_reply(at, call);
   const auto pending = std::make_shared<pending_send>();
   const posted_at_exit finish{at, input::send_ended{pending}};
-  if (call.wait.count() > 0)
-    at.post(input::reply_awaited{pending, call.bot});
   auto message = submission_of(call.bot, call.request);
   message.message.file = call.body_file;
-  at.post(input::send_submitted{pending, message, call.key});
-  return await_answer(at, pending, call.key, call.wait).transform([&](const send_answer& answer) {
+  at.post(input::send_submitted{pending, std::move(message), call.key, call.wait.count() > 0});
+  return await_outcome(at, pending).transform([&](send_outcome sent) {
+    if (call.is_kept_open && sent.is_repeat && sent.reply.empty())
+      sent.reply = share_late_reply(at, call, sent.link);
+    const auto answer = await_reply(at, *pending, std::move(sent), call.key, call.wait);
     if (answer.has_waited && answer.sent.reply.empty())
       remember_request(at, call, answer.sent, *pending);
     respond_to_call(at, answer, respond);

@@ -29,7 +29,7 @@ void enable_option(int socket, int level, int option) {
 
 http_server::http_server(handler answer)
     : answer_{std::move(answer)}, stop_{::eventfd(0, EFD_CLOEXEC)}, entrance_{http_limits},
-      threads_{8, http_limits.connections_max} {}
+      threads_{std::clamp(std::thread::hardware_concurrency(), 2U, 8U), http_limits.connections_max} {}
 
 void http_server::stop() {
   ::eventfd_write(stop_.get(), 1);

@@ -48,14 +48,13 @@ result<deduplication_key> find_request(const exchange& at, const actor_call& cal
                              "got status 202 from this gateway is stored");
 }
 
-void share_late_reply(const exchange& at, const actor_call& call) {
-  const auto repeated = call.key ? find_stored_key(at, call.key->name) : std::nullopt;
-  if (!repeated || !repeated->reply.empty())
-    return;
-  const auto name = key_of_request(at, call, repeated->link).name;
-  if (!find_stored_key(at, name).value_or(accepted_key{}).reply.empty())
+std::string share_late_reply(const exchange& at, const actor_call& call, const link& id) {
+  const auto name = key_of_request(at, call, id).name;
+  auto reply = find_stored_key(at, name).value_or(accepted_key{}).reply;
+  if (!reply.empty())
     at.shared.disk->write_and_wait(
         [&](storage::write_txn& txn) { copy_reply(txn, at.user.config->id, name, call.key.value().name); });
+  return reply;
 }
 
 } // namespace signet::gateway

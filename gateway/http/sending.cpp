@@ -1,7 +1,8 @@
 #include "gateway/http/sending.hpp"
 
+#include <format>
+
 namespace signet::gateway {
-namespace {
 
 result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& pending) {
   const auto may_come = [&] {
@@ -22,13 +23,11 @@ result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& p
   return std::move(*sent);
 }
 
-} // namespace
-
 void keep_reply(const exchange& at, const deduplication_key& key, const received& reply, const std::string& json) {
-  at.shared.disk->write([account = at.user.config->id, name = key.name,
-                         stored = stored_reply{id_text(reply.id), person_of_reply(*at.user.config, reply),
-                                               reply.local_expiry(in({}), system_clock().wall()), json}](
-                            storage::write_txn& txn) { put_reply(txn, account, name, stored); });
+  at.shared.disk->write(
+      [account = at.user.config->id, name = key.name,
+       stored = stored_reply{person_of_reply(*at.user.config, reply), reply.local_expiry(in({}), system_clock().wall()),
+                             json}](storage::write_txn& txn) { put_reply(txn, account, name, stored); });
 }
 
 bool is_key_known(const exchange& at, const std::string& name) {
@@ -37,20 +36,25 @@ bool is_key_known(const exchange& at, const std::string& name) {
   return answer->take(in(cluster_timeout), [&] { return at.is_wanted(); }).value_or(false);
 }
 
+send_answer await_reply(const exchange& at, pending_send& pending, send_outcome sent,
+                        const std::optional<deduplication_key>& key, std::chrono::seconds wait) {
+  send_answer out{std::move(sent), wait.count() > 0};
+  if (!out.has_waited)
+    out.sent.reply.clear();
+  else if (out.sent.reply.empty())
+    out.fresh = pending.reply.take(pending.decided_at + wait, [&] { return at.is_wanted(); }).value_or(nullptr);
+  if (out.fresh)
+    out.sent.reply = message_json(*at.user.config, *out.fresh);
+  out.is_stored = out.fresh && key;
+  if (out.is_stored)
+    keep_reply(at, *key, *out.fresh, out.sent.reply);
+  return out;
+}
+
 result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,
                                  const std::optional<deduplication_key>& key, std::chrono::seconds wait) {
   return await_outcome(at, pending).transform([&](send_outcome sent) {
-    send_answer out{std::move(sent), wait.count() > 0};
-    if (!out.has_waited)
-      out.sent.reply.clear();
-    else if (out.sent.reply.empty())
-      out.fresh = pending->reply.take(in(wait), [&] { return at.is_wanted(); }).value_or(nullptr);
-    if (out.fresh)
-      out.sent.reply = message_json(*at.user.config, *out.fresh);
-    out.is_stored = out.fresh && key;
-    if (out.is_stored)
-      keep_reply(at, *key, *out.fresh, out.sent.reply);
-    return out;
+    return await_reply(at, *pending, std::move(sent), key, wait);
   });
 }
 
@@ -65,16 +69,15 @@ void respond_with_reply(const exchange& at, const send_answer& answer, const std
 
 bool respond_accepted(const exchange& at, const permalink& recipient, const send_answer& answer) {
   const auto& sent = answer.sent;
-  nlohmann::json body{{"id", sent.link.hex()}, {"recipient", recipient.hex()}, {"private", sent.is_private}};
-  if (!sent.reply.empty())
-    write_json(body["reply"], raw_json{sent.reply});
-  else if (answer.has_waited)
-    body["detail"] = "no reply has come in time; a later one stays in the inbox, as does a message whose reply_to does "
-                     "not name this one";
+  constexpr std::string_view no_reply = R"("detail":"no reply has come in time; a later one stays in the inbox, )"
+                                        R"(as does a message whose reply_to does not name this one",)";
+  const auto body = std::format(R"({{{}"id":"{}","private":{},"recipient":"{}"{}{}}})",
+                                answer.has_waited && sent.reply.empty() ? no_reply : "", sent.link.hex(),
+                                sent.is_private, recipient.hex(), sent.reply.empty() ? "" : R"(,"reply":)", sent.reply);
   auto headers = json_headers;
   if (sent.is_repeat)
     headers.emplace_back("Idempotent-Replayed", "true");
-  return at.connection.respond(answer.has_waited && sent.reply.empty() ? 202 : 200, headers, body.dump() + "\n");
+  return at.connection.respond(answer.has_waited && sent.reply.empty() ? 202 : 200, headers, body + "\n");
 }
 
 } // namespace signet::gateway

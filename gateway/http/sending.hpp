@@ -18,6 +18,11 @@ struct send_answer {
   bool is_stored = false; ///< a copy of that reply is on its way to the store
 };
 /// Call it after the message was submitted.
+result<send_outcome> await_outcome(const exchange& at, const pending_send_ptr& pending);
+/// `wait` counts from the outcome.
+send_answer await_reply(const exchange& at, pending_send& pending, send_outcome sent,
+                        const std::optional<deduplication_key>& key, std::chrono::seconds wait);
+/// Both of these.
 result<send_answer> await_answer(const exchange& at, const pending_send_ptr& pending,
                                  const std::optional<deduplication_key>& key, std::chrono::seconds wait);
 /// Acknowledges the reply if `respond` returns that the client has taken the response.

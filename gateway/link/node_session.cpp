@@ -104,6 +104,11 @@ error node_session::ending() const {
   return is_open_ ? error{ec::io, "the node at " + url_ + " has closed the connection"} : problem_;
 }
 
+bool node_session::has_channels() const {
+  const std::lock_guard lock{mutex_};
+  return !channels_.empty();
+}
+
 result<std::unique_ptr<client_core::client_transport>> node_session::open_channel() {
   const std::lock_guard lock{mutex_};
   if (!is_open_)
@@ -143,10 +148,10 @@ bool node_session::send(const gateway_frame& frame) {
   return true;
 }
 
-/// Under the lock.
+/// Under the lock. A save leaves with the batch that it precedes, or when the thread next wakes.
 void node_session::add_frame(const gateway_frame& frame) {
   constexpr std::size_t payload_bytes = 64 << 10;
-  if (output_.empty())
+  if (frame.what != gateway_frame::kind::write_before_batch && !std::exchange(is_signalled_, true))
     ::eventfd_write(signal_.get(), 1);
   if (output_.empty() || output_.back().size() + frame.content.size() > payload_bytes)
     output_.emplace_back();
@@ -177,6 +182,7 @@ void node_session::work() {
 status node_session::write_output() {
   std::unique_lock lock{mutex_};
   auto payloads = std::exchange(output_, {});
+  is_signalled_ = false;
   lock.unlock();
   status done;
   for (auto& each : payloads) {

@@ -19,6 +19,7 @@ public:
   ~node_session();
 
   bool is_open() const { return is_open_; }
+  bool has_channels() const;
   result<std::unique_ptr<client_core::client_transport>> open_channel();
   void request(gateway_frame::kind what, bytes_view content, answer_handler then);
   /// Ends all channels and requests.
@@ -56,6 +57,7 @@ private:
   std::map<std::uint32_t, std::shared_ptr<channel_input>> channels_;
   std::map<std::uint32_t, answer_handler> requests_;
   std::uint32_t last_number_ = 0;
+  bool is_signalled_ = false; // for the present output
   gateway_fence sent_fence_;
   error problem_{ec::io, "the gateway has closed its session"};
 

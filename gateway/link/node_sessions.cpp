@@ -126,6 +126,12 @@ result<state_answer> node_sessions::ask(gateway_frame::kind what, const bytes& c
 void node_sessions::post(gateway_frame::kind what, const bytes& content, answer_handler then) {
   std::unique_lock lock{mutex_};
   const auto session = nodes_[state_url_].session;
+  const auto may_carry_batch = [&](const node& other) {
+    return other.session && other.session != session && other.session->has_channels();
+  };
+  if (what == gateway_frame::kind::write_before_batch &&
+      std::ranges::any_of(nodes_ | std::views::values, may_carry_batch))
+    what = gateway_frame::kind::write;
   lock.unlock();
   session ? session->request(what, content, std::move(then)) : then(fail(ec::io, "no node is connected"));
 }

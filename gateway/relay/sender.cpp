@@ -117,7 +117,7 @@ result<std::size_t> message_sender::sign_round(const account_config& account, cl
     busy_.insert(to);
     lanes.emplace_back(lanes_.at(to).get())->sign(std::move(messages), *cluster_time);
   }
-  store_.hurry(); // the commit starts while the batches are made
+  store_.announce_batches();
   const auto batches = pipeline_.add(lanes, *key_, node.packet_bytes_max());
   store_.order_before_batches();
   SIGNET_FAILPOINT("gateway_signed");

@@ -17,6 +17,11 @@ std::optional<bytes> replicated_value(storage::table_ref where, std::optional<by
   return where.slot == table::lanes.slot ? replicated_lane(*row) : to_bytes(*row);
 }
 
+/// Their rows are almost always new, and it is slow to find that a row is absent.
+bool is_table_of_keys(storage::table_ref where) {
+  return where.slot == table::keys.slot || where.slot == table::key_expiry.slot || where.slot == table::replies.slot;
+}
+
 /// topic_log.hpp describes these rows.
 bool holds_shared_publishes(std::uint8_t slot, bytes_view key) {
   return slot == table::topics.slot && key.size() > account_id::size;
@@ -77,7 +82,9 @@ status cluster_replica::load(storage::environment& into) {
 
 void cluster_replica::changes(const storage::read_txn& txn, storage::table_ref where, bytes_view key,
                               std::optional<bytes_view> to) {
-  if (where.slot != table::taken.slot &&
+  if (where.slot == table::taken.slot)
+    return;
+  if ((to && is_table_of_keys(where)) ||
       replicated_value(where, find_row(txn, where, key)) != replicated_value(where, to))
     record(where, key, to);
 }
@@ -128,14 +135,15 @@ std::vector<gateway_update> cluster_replica::encode_changes() {
   return out;
 }
 
-void cluster_replica::save(std::vector<std::function<void()>> on_durable) {
+void cluster_replica::save(std::vector<std::function<void()>> on_durable, bool precedes_batch) {
+  const auto frame = precedes_batch ? gateway_frame::kind::write_before_batch : gateway_frame::kind::write;
   auto updates = encode_changes();
   const std::lock_guard lock{mutex_};
   for (auto& each : updates) {
     each.sequence = ++sequence_;
     each.has_more = &each != &updates.back();
     has_unconfirmed_ = true;
-    post(pending_.emplace_back(sequence_, gateway_updated_entry(each)).entry);
+    post(pending_.emplace_back(sequence_, gateway_updated_entry(each)).entry, frame);
   }
   if (!SIGNET_BUG("BATCH_OVERTAKES_SAVE"))
     link_.set_fence({static_cast<std::uint16_t>(claimed_.number), static_cast<std::uint32_t>(sequence_)});
@@ -146,8 +154,8 @@ void cluster_replica::save(std::vector<std::function<void()>> on_durable) {
 }
 
 /// A failure may be reported at once, so its handler must not take the lock.
-void cluster_replica::post(const bytes& entry) {
-  link_.post(gateway_frame::kind::write, entry, [weak = weak_from_this()](const result<state_answer>& answer) {
+void cluster_replica::post(const bytes& entry, gateway_frame::kind as) {
+  link_.post(as, entry, [weak = weak_from_this()](const result<state_answer>& answer) {
     const auto self = weak.lock();
     if (self && (!answer || !answer->status.error.empty()))
       self->must_repeat_ = true;

@@ -30,7 +30,7 @@ public:
                std::optional<bytes_view> to) override;
   /// Adds a row to the next save. The row of an account in `accounts` must not come in a later save than its others.
   void record(storage::table_ref where, bytes_view key, std::optional<bytes_view> to);
-  void save(std::vector<std::function<void()>> on_durable) override;
+  void save(std::vector<std::function<void()>> on_durable, bool precedes_batch) override;
 
   /// For one other thread, several times in a lease period. It answers challenges, and repeats saves that have failed.
   result<admin::gateway_status> renew();
@@ -57,7 +57,7 @@ private:
   void erased(storage::table_ref, bytes_view) override {}
   gateway_update update(gateway_update::kind what) const;
   std::vector<gateway_update> encode_changes();
-  void post(const bytes& entry);
+  void post(const bytes& entry, gateway_frame::kind as = gateway_frame::kind::write);
   void take(const admin::gateway_status& now);
 
   state_link& link_;

@@ -10,7 +10,7 @@ namespace signet::gateway {
 namespace {
 
 status wait_for_saves(cluster_replica& replica) {
-  replica.save({});
+  replica.save({}, false);
   for (;; client_core::pause_for(std::chrono::milliseconds{10})) {
     (void)replica.renew();
     if (!replica.is_current())

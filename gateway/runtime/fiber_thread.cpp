@@ -1,5 +1,6 @@
 #include "gateway/runtime/fiber_thread.hpp"
 
+#include "actors/supervision/scheduler.hpp"
 #include "gateway/runtime/monitoring.hpp"
 
 #include <sys/epoll.h>
@@ -34,11 +35,12 @@ void fiber_thread::interrupt() {
 }
 
 void fiber_thread::wake(std::uint64_t wait_number) {
-  {
-    const std::lock_guard lock{mutex_};
-    woken_.push_back(wait_number);
-  }
-  ::eventfd_write(signal_.get(), 1);
+  std::unique_lock lock{mutex_};
+  woken_.push_back(wait_number);
+  const bool is_first = woken_.size() == 1;
+  lock.unlock();
+  if (is_first)
+    ::eventfd_write(signal_.get(), 1);
 }
 
 bool fiber_thread::suspend(deadline until) {
@@ -97,8 +99,16 @@ void fiber_thread::start_jobs() try {
               log_field("reason", problem.what()) + log_field("next", "raise vm.max_map_count, or add memory"));
 }
 
+/// The account that the fibers have posted to gets their inputs together, and often without the wake-up of a worker.
+void fiber_thread::run_posted_account() {
+  install(nullptr); // it is not a fiber
+  run_reserved_actor();
+  install(this);
+}
+
 void fiber_thread::wait_for_events() {
   using namespace std::chrono_literals;
+  run_posted_account();
   const auto began = now();
   const auto until = std::clamp(timeouts_.empty() ? deadline::max() : timeouts_.begin()->first, began, began + 5s);
   std::array<epoll_event, 256> events{};
@@ -127,6 +137,7 @@ void fiber_thread::work() {
     end_wait(suspended_.begin()->first, false);
   while (!suspended_.empty())
     wait_for_events();
+  run_posted_account();
   idle_.clear();
 }
 

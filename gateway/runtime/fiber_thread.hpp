@@ -44,6 +44,7 @@ private:
   void start_jobs();
   void resume(std::unique_ptr<fiber> next);
   void end_wait(std::uint64_t number, bool is_woken);
+  void run_posted_account();
   void wait_for_events();
 
   const std::size_t jobs_max_;

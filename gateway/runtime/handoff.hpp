@@ -15,7 +15,16 @@ public:
   void put(T item) {
     const std::lock_guard lock{mutex_};
     items_.push_back(std::move(item));
-    waiting_in_ != nullptr ? waiting_in_->wake(wait_number_) : has_item_.notify_one();
+    notify();
+  }
+  /// The taker finds it after wake(), or within a second.
+  void put_without_waking(T item) {
+    const std::lock_guard lock{mutex_};
+    items_.push_back(std::move(item));
+  }
+  void wake() {
+    const std::lock_guard lock{mutex_};
+    notify();
   }
 
   /// Returns nullopt at the deadline, or when `goes_on` returns false. It is polled at least once a second.
@@ -46,6 +55,7 @@ public:
   }
 
 private:
+  void notify() { waiting_in_ != nullptr ? waiting_in_->wake(wait_number_) : has_item_.notify_one(); }
   void wait(std::unique_lock<std::mutex>& lock, deadline until) {
     auto* const thread = fiber_thread::of_caller();
     if (thread == nullptr)

@@ -20,6 +20,12 @@ void account::on(input::client_connected& what) {
   what.peer->refuse(what.hello.version, mqtt::reason_code::not_authorized, reason_for_ending(what.peer->proof));
 }
 
+void account::on(input::send_submitted& what) {
+  if (what.awaits_reply)
+    what.request->await_reply(inbox_, what.message.to);
+  what.request->submit(outbox_, inbox_, std::move(what.message), what.key);
+}
+
 void account::on(input::feed_opened& what) {
   inbox_.readers().follow(http_reader, {"#"});
   inbox_.add_from_start(what.feed);

@@ -23,7 +23,7 @@ private:
   void on(input::key_queried& what) { what.is_known->put(outbox_.knows_key(what.name)); }
   void on(input::reply_awaited& what) { what.request->await_reply(inbox_, what.from); }
   void on(input::send_repeated& what) { what.request->repeat(outbox_, inbox_, what.key); }
-  void on(input::send_submitted& what) { what.request->submit(outbox_, inbox_, std::move(what.message), what.key); }
+  void on(input::send_submitted& what);
   void on(input::send_withdrawn& what) { what.request->withdraw(outbox_); }
   void on(input::send_ended& what) { what.request->finish(inbox_); }
   void on(input::reply_delivered& what) { inbox_.acknowledge(every_reader, what.id); }

@@ -47,6 +47,7 @@ struct send_submitted {
   pending_send_ptr request;
   submission message;
   std::optional<deduplication_key> key;
+  bool awaits_reply = false; ///< as if reply_awaited had come first
 };
 struct send_withdrawn {
   pending_send_ptr request;

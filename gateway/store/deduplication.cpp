@@ -3,6 +3,7 @@
 #include "clients/cpp/runtime.hpp"
 #include "gateway/accounts/credentials.hpp"
 #include "messages/envelope/labels.hpp"
+#include "messages/util/json_input.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -12,6 +13,11 @@ namespace {
 constexpr char header_kind = 'i', packet_kind = 'q';
 constexpr std::size_t submission_bytes = 8, accepted_key_bytes = digest::size + link::size + 1;
 constexpr std::string_view only_reply = "r";
+
+struct identified_reply {
+  std::string id{};
+  SIGNET_JSON_FIELDS(id)
+};
 
 bytes packet_key_prefix(std::uint64_t session, std::optional<std::uint16_t> packet) {
   bytes out{packet_kind};
@@ -41,27 +47,58 @@ bytes expiry_key(std::uint64_t time_ms, bytes_view key) {
   return out;
 }
 
-/// Nothing: it was erased, or has expired.
-std::optional<std::string> find_reply(const storage::read_txn& txn, bytes_view key, wall_ms now) {
-  const auto found = find_row(txn, table::replies, key);
-  if (!found)
-    return std::nullopt;
-  row_reader fields{*found};
-  fields.take(permalink::size);
-  const auto expires = fields.number();
-  return expires == 0 || value(now) < expires ? std::optional{std::string{as_text(fields.rest())}} : std::nullopt;
+std::optional<stored_reply> find_reply(const storage::read_txn& txn, bytes_view key) {
+  return find_row(txn, table::replies, key).transform([](bytes_view row) {
+    row_reader fields{row};
+    return stored_reply{fields.fixed<permalink>(), wall_ms{fields.number()}, std::string{as_text(fields.rest())}};
+  });
 }
 
-/// `found`: the row of the key.
-std::vector<row_change> rows_of_reply(const storage::read_txn& txn, const bytes& key, bytes_view found,
-                                      const stored_reply& reply) {
+bool has_expired(const stored_reply& reply, wall_ms now) { return value(reply.expires) != 0 && now >= reply.expires; }
+
+std::string id_of_reply(const stored_reply& reply) { return read_json_text<identified_reply>(reply.json).id; }
+
+std::string deleted_reply_json(std::string_view id) {
+  return nlohmann::json{{"id", id}, {"unreadable", "gone"}}.dump();
+}
+
+/// Its key keeps the id. That is not written earlier, because the nodes would have to redact the replaced row.
+void erase_reply(storage::write_txn& txn, bytes_view key, const stored_reply& reply) {
+  txn.erase(table::replies, key);
+  const auto found = txn.get(table::keys, key);
+  if (!found || found->size() != accepted_key_bytes)
+    return;
+  auto row = to_bytes(*found);
+  append(row, as_bytes(id_of_reply(reply)));
+  txn.put(table::keys, key, row);
+}
+
+/// Erases what this row of `key_expiry` names, and returns the number of keys.
+int erase_keys_of_row(storage::write_txn& txn, bytes_view expired, wall_ms now) {
+  const auto first = expired.subspan(sizeof(wall_ms));
+  const auto row = to_bytes(find_row(txn, table::key_expiry, expired).value_or(bytes_view{}));
+  if (as_text(row) == only_reply) {
+    if (const auto reply = find_reply(txn, first); reply && has_expired(*reply, now))
+      erase_reply(txn, first, *reply);
+    return 1;
+  }
+  std::vector<bytes> keys{to_bytes(first)};
+  const auto account = row_reader{first}.fixed<account_id>();
+  for (row_reader names{row}; !names.rest().empty();)
+    keys.push_back(row_key(account, names.sized()));
+  for (const auto& key : keys) {
+    txn.erase(table::keys, key);
+    txn.erase(table::replies, key);
+  }
+  return static_cast<int>(keys.size());
+}
+
+std::vector<row_change> rows_of_reply(const storage::read_txn& txn, const bytes& key, const stored_reply& reply) {
   constexpr auto put = row_change::kind::put;
-  auto accepted = to_bytes(found.first(accepted_key_bytes));
-  append(accepted, as_bytes(reply.id));
   auto row = to_bytes(reply.author.view());
   append_u64(row, value(reply.expires));
   append(row, as_bytes(reply.json));
-  std::vector<row_change> out{{put, table::keys, key, std::move(accepted)}, {put, table::replies, key, std::move(row)}};
+  std::vector<row_change> out{{put, table::replies, key, std::move(row)}};
   const auto expiry = expiry_key(value(reply.expires), key);
   if (value(reply.expires) != 0 && value(reply.expires) < end_of_new_key() && !txn.get(table::key_expiry, expiry))
     out.push_back({put, table::key_expiry, expiry, to_bytes(as_bytes(only_reply))});
@@ -125,20 +162,32 @@ std::optional<accepted_key> find_key(const storage::read_txn& txn, const account
     return accepted_key{{}, {}, false, {}, true};
   row_reader fields{*found};
   accepted_key out{fields.fixed<digest>(), fields.fixed<link>(), fields.take(1)[0] != 0};
-  if (const auto reply_id = as_text(fields.rest()); !reply_id.empty())
-    out.reply = find_reply(txn, key, now).value_or(nlohmann::json{{"id", reply_id}, {"unreadable", "gone"}}.dump());
+  if (const auto reply = find_reply(txn, key))
+    out.reply = has_expired(*reply, now) ? deleted_reply_json(id_of_reply(*reply)) : reply->json;
+  else if (!fields.rest().empty())
+    out.reply = deleted_reply_json(as_text(fields.rest()));
   return out;
+}
+
+void put_keys(storage::write_txn& txn, const account_id& account, std::span<const named_key> keys,
+              std::chrono::hours lifetime) {
+  bytes first_expiring, further_names;
+  for (const auto& [name, what] : keys) {
+    const auto key = row_key(account, as_bytes(name));
+    if (name.front() == header_kind && !txn.get(table::keys, key))
+      first_expiring.empty() ? void(first_expiring = key) : append_sized(further_names, as_bytes(name));
+    auto row = to_bytes(what.fingerprint.view());
+    append(row, what.link.view());
+    row.push_back(what.is_private ? 1 : 0);
+    txn.put(table::keys, key, row);
+  }
+  if (!first_expiring.empty())
+    txn.put(table::key_expiry, expiry_key(end_of_new_key(lifetime), first_expiring), further_names);
 }
 
 void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what,
              std::chrono::hours lifetime) {
-  const auto key = row_key(account, as_bytes(name));
-  if (name.front() == header_kind && !txn.get(table::keys, key))
-    txn.put(table::key_expiry, expiry_key(end_of_new_key(lifetime), key), {});
-  auto row = to_bytes(what.fingerprint.view());
-  append(row, what.link.view());
-  row.push_back(what.is_private ? 1 : 0);
-  txn.put(table::keys, key, row);
+  put_keys(txn, account, std::array{named_key{name, what}}, lifetime);
 }
 
 void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply) {
@@ -146,28 +195,32 @@ void put_reply(storage::write_txn& txn, const account_id& account, const std::st
   const auto found = txn.get(table::keys, key);
   if (!found || found->size() < accepted_key_bytes)
     return;
-  apply_changes(txn, rows_of_reply(txn, key, *found, reply));
+  apply_changes(txn, rows_of_reply(txn, key, reply));
 }
 
 void copy_reply(storage::write_txn& txn, const account_id& account, const std::string& from, const std::string& to) {
-  const auto key = row_key(account, as_bytes(from));
-  const auto accepted = txn.get(table::keys, key);
-  const auto found = find_row(txn, table::replies, key);
-  if (!accepted || accepted->size() <= accepted_key_bytes || !found)
-    return;
-  row_reader fields{*found};
-  put_reply(txn, account, to,
-            {std::string{as_text(accepted->subspan(accepted_key_bytes))}, fields.fixed<permalink>(),
-             wall_ms{fields.number()}, std::string{as_text(fields.rest())}});
+  if (const auto reply = find_reply(txn, row_key(account, as_bytes(from))))
+    put_reply(txn, account, to, *reply);
+}
+
+void erase_replies(storage::write_txn& txn, const account_id& account,
+                   const std::function<bool(const permalink&)>& selects) {
+  std::vector<bytes> keys;
+  scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
+    if (selects(row_reader{each.value}.fixed<permalink>()))
+      keys.push_back(to_bytes(each.key));
+  });
+  for (const auto& key : keys)
+    erase_reply(txn, key, find_reply(txn, key).value());
 }
 
 std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,
                                         const std::string& name, const std::function<stored_reply()>& reply) {
   const auto key = row_key(account, as_bytes(name));
   const auto found = txn.get(table::keys, key);
-  if (!found || found->size() != accepted_key_bytes)
+  if (!found || found->size() != accepted_key_bytes || txn.get(table::replies, key))
     return {};
-  auto out = rows_of_reply(txn, key, *found, reply());
+  auto out = rows_of_reply(txn, key, reply());
   out.push_back({row_change::kind::put, table::key_expiry, expiry_key(end_of_new_key(), key)});
   return out;
 }
@@ -183,16 +236,11 @@ void erase_expired_keys(store& from, wall_ms now) {
     return;
   from.write([now](storage::write_txn& txn) {
     constexpr int keys_max = 20'000;
-    for (int count = 0; count < keys_max; ++count) {
+    for (int count = 0; count < keys_max;) {
       const auto expired = find_expired_key(txn, now);
       if (!expired)
         return;
-      const auto key = bytes_view{*expired}.subspan(sizeof(wall_ms));
-      const bool ends_key = as_text(txn.get(table::key_expiry, *expired).value_or(bytes_view{})) != only_reply;
-      if (ends_key)
-        txn.erase(table::keys, key);
-      if (ends_key || !find_reply(txn, key, now))
-        txn.erase(table::replies, key);
+      count += erase_keys_of_row(txn, *expired, now);
       if (!txn.erase(table::key_expiry, *expired)) // a damaged key has broken the order
         return;
     }

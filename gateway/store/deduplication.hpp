@@ -7,9 +7,10 @@
 //
 //   tag         submission id 8 ‖ [fingerprint 32 ‖ name]
 //   name        'i' ‖ keyed hash of the header 32  |  'q' ‖ session token 8 ‖ packet id 2 ‖ fingerprint 32
-//   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ [id of the reply, as text]; shorter if it was
-//   damaged replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON key_expiry  time u64 ‖ account ‖
-//   name → nothing, or 'r' if only the reply expires
+//   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ [id of a reply that was deleted, as text];
+//               shorter if it was damaged
+//   replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON
+//   key_expiry  time u64 ‖ account ‖ name → 'r' if only the reply expires; otherwise any further names, each sized
 
 #include "gateway/store/store.hpp"
 
@@ -44,9 +45,11 @@ std::optional<accepted_key> find_key(const storage::read_txn& txn, const account
                                      wall_ms now);
 void put_key(storage::write_txn& txn, const account_id& account, const std::string& name, const accepted_key& what,
              std::chrono::hours lifetime = idempotency_key_lifetime);
+using named_key = std::pair<std::string, accepted_key>;
+void put_keys(storage::write_txn& txn, const account_id& account, std::span<const named_key> keys,
+              std::chrono::hours lifetime = idempotency_key_lifetime);
 
 struct stored_reply {
-  std::string id;
   permalink author;  ///< or the subject to whom it is addressed
   wall_ms expires{}; ///< 0: with its key
   std::string json;
@@ -55,6 +58,9 @@ struct stored_reply {
 void put_reply(storage::write_txn& txn, const account_id& account, const std::string& name, const stored_reply& reply);
 /// Gives the key `to` the reply of the key `from`, if that has one.
 void copy_reply(storage::write_txn& txn, const account_id& account, const std::string& from, const std::string& to);
+/// Erases the account's replies whose person `selects` chooses. A repeat is then told that its reply is gone.
+void erase_replies(storage::write_txn& txn, const account_id& account,
+                   const std::function<bool(const permalink&)>& selects);
 /// The rows that put_reply() would write, and one with which the key then ends like a new idempotency key. Empty: the
 /// key is unknown or has its reply.
 std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,

@@ -109,7 +109,7 @@ void store::commit(std::vector<pending_change> changes) {
     if (each.then)
       (replica_ && each.calls_at == stage::durable ? when_durable : now).push_back(std::move(each.then));
   if (replica_)
-    replica_->save(std::move(when_durable));
+    replica_->save(std::move(when_durable), std::ranges::contains(changes, stage::ordered, &pending_change::calls_at));
   for (const auto& each : now)
     each();
 }

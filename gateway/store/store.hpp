@@ -56,7 +56,7 @@ result<std::unique_ptr<storage::environment>> open_store_files(const storage::en
 class store_replica : public storage::write_observer {
 public:
   /// Saves what it has observed since the last call. The callbacks run in order, once all saves so far are durable.
-  virtual void save(std::vector<std::function<void()>> on_durable) = 0;
+  virtual void save(std::vector<std::function<void()>> on_durable, bool precedes_batch) = 0;
   virtual bool has_unconfirmed() const = 0;
   virtual bool is_cluster_full() const = 0;
   /// False: another process may have taken over, so no client may be served.
@@ -87,7 +87,8 @@ public:
   void write_and_wait(change what);
   /// Calls it when all earlier changes are durable, without hurrying them.
   void when_durable(std::function<void()> then) { submit({nullptr, std::move(then), stage::durable, false}); }
-  void hurry() { submit({nullptr, nullptr, stage::durable, true}); }
+  /// Starts the commit that order_before_batches() waits for.
+  void announce_batches() { submit({nullptr, nullptr, stage::ordered, true}); }
   /// Waits until all earlier changes are durable.
   void flush() { wait_until(stage::durable); }
   /// Waits until the cluster cannot accept a later batch without the earlier changes being durable.

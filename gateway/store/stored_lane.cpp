@@ -134,7 +134,7 @@ bytes replicated_lane(bytes_view row) {
 }
 
 void erase_copies(storage::write_txn& txn, const lane_address& which) {
-  erase_rows_of_person(txn, table::replies, which.account, which.recipient);
+  erase_replies(txn, which.account, [&](const permalink& who) { return who == which.recipient; });
   erase_prefix(txn, table::taken, which.key());
 }
 
@@ -209,10 +209,9 @@ void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_add
   else
     txn.put(table::lanes, address.key(), taken.head);
   apply_changes(txn, taken.copies);
-  for (const auto& [name, what] : taken.keys) {
-    put_key(txn, address.account, name, what);
+  put_keys(txn, address.account, taken.keys);
+  for (const auto& [name, what] : taken.keys)
     recent.note_written(address.account, name);
-  }
 }
 
 status stored_lane::save(const lane_file& lane) {

@@ -70,7 +70,7 @@ public:
   bool is_flushed_by_caller = false;
 
 private:
-  using accepted_keys = std::vector<std::pair<std::string, accepted_key>>;
+  using accepted_keys = std::vector<named_key>;
   struct changed_rows {
     bytes head;
     std::vector<row_change> copies;

@@ -38,13 +38,7 @@ std::set<permalink> find_stored_subjects(const storage::read_txn& txn, const acc
 void erase_subject_copies(storage::write_txn& txn, const account_id& account, const permalink& owner,
                           const std::set<permalink>& subjects) {
   const auto is_erased = [&](const permalink& who) { return subjects.contains(who); };
-  std::vector<bytes> replies;
-  scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
-    if (is_erased(row_reader{each.value}.fixed<permalink>()))
-      replies.push_back(to_bytes(each.key));
-  });
-  for (const auto& key : replies)
-    txn.erase(table::replies, key);
+  erase_replies(txn, account, is_erased);
   for (const auto& lane : find_lanes(txn, account.view())) {
     std::vector<bytes> copies;
     std::size_t count = 0;

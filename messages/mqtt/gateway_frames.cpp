@@ -24,7 +24,7 @@ std::optional<std::vector<gateway_frame>> parse_gateway_frames(bytes_view payloa
   constexpr std::size_t head_bytes = 9;
   std::vector<gateway_frame> out;
   while (!payload.empty()) {
-    if (payload.size() < head_bytes || payload[0] > std::to_underlying(gateway_frame::kind::answer))
+    if (payload.size() < head_bytes || payload[0] > std::to_underlying(gateway_frame::kind::write_before_batch))
       return std::nullopt;
     const std::size_t size = read_u32(&payload[5]);
     if (size > payload.size() - head_bytes)

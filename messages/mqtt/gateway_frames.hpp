@@ -18,15 +18,16 @@ inline constexpr std::size_t gateway_data_bytes_max = 16 << 10;
 
 struct gateway_frame {
   enum class kind : std::uint8_t {
-    open,   ///< to the node: the channel `number` begins
-    data,   ///< bytes of the MQTT connection in that channel
-    close,  ///< the channel has ended
-    credit, ///< to the node: u32, the bytes of that channel that the gateway has read
-    fence,  ///< to the node: the lease `number`, and a u32 sequence. It applies to all later batches
-    status, ///< to the node: the request `number` asks for the lease
-    read,   ///< the same for rows: section u8 ‖ owner ‖ name ‖ part u16 ‖ since u64
-    write,  ///< the same for a GatewayUpdated entry
-    answer  ///< to the gateway: one line of JSON, and for `read` the rows as such an entry
+    open,              ///< to the node: the channel `number` begins
+    data,              ///< bytes of the MQTT connection in that channel
+    close,             ///< the channel has ended
+    credit,            ///< to the node: u32, the bytes of that channel that the gateway has read
+    fence,             ///< to the node: the lease `number`, and a u32 sequence. It applies to all later batches
+    status,            ///< to the node: the request `number` asks for the lease
+    read,              ///< the same for rows: section u8 ‖ owner ‖ name ‖ part u16 ‖ since u64
+    write,             ///< the same for a GatewayUpdated entry
+    answer,            ///< to the gateway: one line of JSON, and for `read` the rows as such an entry
+    write_before_batch ///< like `write`, and it may wait for the commit of the batch that follows
   };
   kind what;
   std::uint32_t number;

@@ -10,9 +10,8 @@ namespace {
 
 using gateway_rows_found = std::vector<std::pair<gateway_row_key, gateway_value_row>>;
 
-/// How many leading bytes of two keys are equal if they have the same section, owner or name.
-constexpr std::size_t same_section = public_key::size + 1, same_owner = same_section + permalink::size,
-                      same_name = same_owner + gateway_row_name::size;
+/// How many leading bytes of two keys are equal if they have the same section or owner.
+constexpr std::size_t same_section = public_key::size + 1, same_owner = same_section + permalink::size;
 
 gateway_rows_found find_gateway_rows(const read_txn& txn, const gateway_row_key& like, std::size_t prefix_bytes) {
   gateway_rows_found out;
@@ -27,21 +26,30 @@ gateway_rows_found find_gateway_rows(const read_txn& txn, const gateway_row_key&
   return out;
 }
 
+void end_gateway_row(applying& at, const gateway_row_key& key, const gateway_value_row& row) {
+  erase<table::gateway_rows>(at.txn, key);
+  if (row.item != gateway_value_row::staged_erasure)
+    at.ended_items.emplace_back(row.index, row.item);
+}
+
+/// Ends this part of a value and those that follow it.
+void end_gateway_parts(applying& at, gateway_row_key key) {
+  for (; const auto row = get<table::gateway_rows>(at.txn, key); ++key.part)
+    end_gateway_row(at, key, *row);
+}
+
 /// Returns whether there were any.
 bool end_gateway_rows(applying& at, const gateway_row_key& like, std::size_t prefix_bytes) {
   const auto found = find_gateway_rows(at.txn, like, prefix_bytes);
-  for (const auto& [key, row] : found) {
-    erase<table::gateway_rows>(at.txn, key);
-    if (row.item != gateway_value_row::staged_erasure)
-      at.ended_items.emplace_back(row.index, row.item);
-  }
+  for (const auto& [key, row] : found)
+    end_gateway_row(at, key, row);
   return !found.empty();
 }
 
 /// The first part of a value replaces all parts of the earlier one.
 void store_gateway_row(applying& at, const gateway_row_key& key, const gateway_value_row& row) {
   const bool is_erasure = row.item == gateway_value_row::staged_erasure;
-  end_gateway_rows(at, key, key.part == 0 || is_erasure ? same_name : same_name + sizeof key.part);
+  end_gateway_parts(at, key);
   if (is_erasure && key.section != gateway_section::staged)
     return;
   if (key.owner.is_zero() || !is_erased(at.txn, key.owner))

@@ -49,7 +49,7 @@ ec model_lease::apply(const gateway_update& what, std::uint64_t index) {
 state_answer model_link::answer(const request& asked) {
   auto& lease = cluster_.state.lease;
   auto code = ec::ok;
-  if (asked.what == gateway_frame::kind::write) {
+  if (asked.what == gateway_frame::kind::write || asked.what == gateway_frame::kind::write_before_batch) {
     const aligned_bytes entry{asked.content};
     code = lease.apply(std::get<gateway_update>(read_entry(entry.view()).value().what), ++cluster_.state.index);
   }

@@ -51,7 +51,7 @@ struct gateway_store {
   void keep_reply(const std::string& name, const permalink& from, wall_ms expires = {}) const {
     disk->write_and_wait([&](storage::write_txn& txn) {
       put_key(txn, address.account, name, {});
-      put_reply(txn, address.account, name, {"ab", from, expires, "contents"});
+      put_reply(txn, address.account, name, {from, expires, contents});
     });
   }
   std::string reply(const std::string& name) const {
@@ -66,7 +66,7 @@ struct gateway_store {
   const lane_address address{any<account_id>(), any<public_key>(), any<cluster_id>(), any<permalink>()};
   stored_lane stored{*disk, address};
   client_core::lane_file lane;
-  const std::string gone = R"({"id":"ab","unreadable":"gone"})";
+  const std::string contents = R"({"id":"ab","text":"contents"})", gone = R"({"id":"ab","unreadable":"gone"})";
 };
 
 template <class T>
@@ -107,13 +107,26 @@ BOOST_AUTO_TEST_CASE(a_reply_ends_with_its_ttl_or_its_key) {
   keep_reply("i-short", author, after(1h));
   keep_reply("i-long", author);
   erase_expired_keys(*disk, after(1h - 1ms));
-  BOOST_TEST(reply("i-short") == "contents");
+  BOOST_TEST(reply("i-short") == contents);
   erase_expired_keys(*disk, after(1h));
   BOOST_TEST(reply("i-short") == gone);
-  BOOST_TEST(reply("i-long") == "contents");
+  BOOST_TEST(reply("i-long") == contents);
   erase_expired_keys(*disk, after(25h));
   disk->flush();
   BOOST_TEST(!has_account(disk->read(), address.account));
+}
+
+BOOST_AUTO_TEST_CASE(the_keys_of_one_commit_expire_together) {
+  const std::vector<named_key> keys{{"i-1", {}}, {"q-packet", {}}, {"i-2", {}}, {"i-3", {}}};
+  disk->write_and_wait([&](storage::write_txn& txn) { put_keys(txn, address.account, keys); });
+  keep_reply("i-3", author);
+  BOOST_TEST(disk->read().count(table::key_expiry) == 1U);
+  for (const auto& [age, left] : {std::pair{23h, 4U}, {25h, 1U}}) {
+    erase_expired_keys(*disk, after(age));
+    disk->flush();
+    BOOST_TEST(disk->read().count(table::keys) == left);
+  }
+  BOOST_TEST(disk->read().count(table::replies) + disk->read().count(table::key_expiry) == 0U);
 }
 
 BOOST_AUTO_TEST_CASE(erasing_a_recipient_spares_other_replies_and_waiting_messages) {
@@ -126,7 +139,7 @@ BOOST_AUTO_TEST_CASE(erasing_a_recipient_spares_other_replies_and_waiting_messag
   disk->write([&](storage::write_txn& txn) { erase_recipient(txn, address); });
   BOOST_TEST(kept() == "");
   BOOST_TEST(reply("i-erased") == gone);
-  BOOST_TEST(reply("i-other") == "contents");
+  BOOST_TEST(reply("i-other") == contents);
   BOOST_TEST(stored_lane(*disk, address).load().value().waiting.size() == 1U);
 }
 
