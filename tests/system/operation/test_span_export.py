@@ -100,7 +100,7 @@ class Export(Desk, Operating):
         self.assertRegex(reply["text"], "^saga 1 ")
 
         self.is_answering.set()
-        wait_for("the last span", lambda: any(each.name == "user response" for each in self.spans().values()), 60)
+        wait_for("the last span", lambda: sum(each.name == "job continue" for each in self.spans().values()) >= 4, 60)
         spans = self.spans()
         roots = [each for each in spans.values() if each.parent_span_id.hex() not in spans]
         self.assertEqual([(each.name, each.parent_span_id.hex()) for each in roots], [("user request", PARENT)])
