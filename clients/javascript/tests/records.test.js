@@ -286,3 +286,17 @@ test('a removal that a restore has lost holds against the other chain, but not a
   assert.deepEqual(merged({ add: ['dan'] }), ['ann,bob', 'ann'])
   assert.deepEqual(merged({}, {}, { add: ['dan'], promote: ['bob'] }), ['ann,bob,dan', 'ann,bob'])
 })
+
+test('a member who was offline gets a group whose creator has changed it and then removed that device', async (t) => {
+  const { open, ann, bob, dan } = await startGroup(t)
+  const laptop = await open(undefined, { identity: await ann.addDevice() })
+  await dan.close()
+  const { id } = await ann.createGroup('Second', links(dan))
+  await ann.changeGroup(id, { add: links(bob) })
+  await ann.close()
+  await laptop.removeDevice(ann.device)
+  const returned = await open(dan.store)
+  await until(() => returned.groups[0]?.members.length === 3)
+  await returned.send(id, 'welcome')
+  await has(bob, 'welcome')
+})

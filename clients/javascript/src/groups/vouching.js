@@ -53,7 +53,7 @@ export class Vouching {
       const isTrusted =
         version.vouches &&
         (number === 1 ? isFounder() : accepted.without(revoked).mayVouch(by, records.isErased)) &&
-        (await this.#isProven(connection, version, number < joined || (isNew && records.isErased(by))))
+        (await this.#isProven(connection, version, number < joined || (isNew && records.isErased(by)), versions))
       if (isTrusted) [vouched, accepted] = [number, listed]
       else if (version.vouches && accepted === listed) accepted = listed.copy()
       if (accepted !== listed) accepted.apply(version, knownPartOf(record, version))
@@ -90,10 +90,13 @@ export class Vouching {
     )
   }
 
-  /** A removed device may have been stolen, so its removal must name the version. @param {Connection} connection @param {Version} version @param {boolean} isEarly */
-  async #isProven(connection, version, isEarly) {
+  /**
+   * A removed device may have been stolen, so its removal must name the version, or a later one that links to it.
+   * @param {Connection} connection @param {Version} version @param {boolean} isEarly @param {Version[]} [chain] that contains it
+   */
+  async #isProven(connection, version, isEarly, chain = []) {
     const { directory, records } = this.#parts
-    const { by, device, link } = version
+    const { by, device, number } = version
     if (!isSigned(version)) return false
     if (directory.known(by).devices.includes(device)) return true
     if (records.isErased(by)) return isEarly
@@ -104,7 +107,8 @@ export class Vouching {
     }
     if (isEarly) return directory.versions(by).some(({ devices }) => devices.includes(device))
     const cutoff = cutoffOf(directory.versions(by), device)
-    return Boolean(cutoff && hasLink(cutoff, device, link))
+    const named = cutoff && chain.findLast((each) => each.device === device && hasLink(cutoff, device, each.link))
+    return Boolean(named && named.number >= number)
   }
 
   /**
