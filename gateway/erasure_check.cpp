@@ -199,8 +199,10 @@ void erasure_check::erase_copies_of(const account_config& banned) {
   log_warning("account_banned", log_field("account", banned.name),
               log_field("next", "if it was erased, run signet gateway remove " + banned.name));
   const auto lanes = find_lanes(shared_.disk->read());
-  shared_.disk->write(
-      [id = banned.id](storage::write_txn& txn) { erase_replies(txn, id, [](const permalink&) { return true; }); });
+  shared_.disk->write([id = banned.id](storage::write_txn& txn) {
+    erase_replies(txn, id, [](const permalink&) { return true; });
+    erase_prefix(txn, table::replies, id.view()); // a damaged row may still be legible
+  });
   for (const auto& each : lanes)
     if (each.account == banned.id)
       shared_.disk->write([each](storage::write_txn& txn) { erase_copies(txn, each); });
