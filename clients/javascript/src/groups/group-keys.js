@@ -5,6 +5,7 @@ import { storedKey } from '../encryption.js'
 import { addresseesOf } from '../lineage.js'
 import { graceMs } from '../reading-keys.js'
 import { dayMs, fingerprintOf, isHexId, isSameJson } from '../values.js'
+import { keysOf } from './names.js'
 
 /** @typedef {import('../message.js').Facts} Facts */
 
@@ -120,7 +121,7 @@ export class GroupKeys {
     const fields = { group, audience, announced }
     const origin = { by: self.key, made: Date.now(), came: Date.now(), position: inbox.begun }
     this.#put({ ...fields, ...origin, secret: hex(secret), isUsed: true, devices: devices.map(fingerprintOf) })
-    // A recovered device cannot decrypt the key of the name that the room keeps for its identity.
+    // The room's copy of the key of the name can be missing after a restore.
     const note = { what: 'key', ...fields, nameKey: records.find(group)?.nameKey }
     for (const who of members) sender.note(who, note, secret, { isGroupKey: true })
     return secret
@@ -187,8 +188,9 @@ export class GroupKeys {
   }
 
   /**
-   * Requests a missing key from the post's author, an admin and this identity's other devices.
-   * @param {string} group @param {string} name @param {string} author of a post that needs it
+   * Requests a missing key from an author, an admin and this identity's other devices.
+   * @param {string} group @param {string} name of the key of a post, or the link of the version that has named the group
+   * @param {string} author of that post or version
    */
   ask(group, name, author) {
     const { sender, self, messenger, records } = this.#parts
@@ -208,8 +210,12 @@ export class GroupKeys {
    */
   async answer(group, name, { from, device }) {
     const { attachment, directory, readers, sender, self, records } = this.#parts
-    const key = typeof name === 'string' && this.find(name)
-    if (key?.group !== group || device === self.key || !records.isMember(group, from)) return
+    const record = records.find(group)
+    const { named, nameKey } = (record && keysOf(record, [])) ?? {}
+    if (device === self.key || !records.isMember(group, from) || typeof name !== 'string') return
+    if (name === named) return this.#sendNameKey(group, nameKey, from, device)
+    const key = this.find(name)
+    if (key?.group !== group) return
     const { members } = records.peopleOf(group)
     await readers.refresh(await attachment.attached(), key.devices ? [from] : members)
     const addressees = addresseesOf(directory.known(from), device).map(fingerprintOf)
@@ -221,6 +227,14 @@ export class GroupKeys {
     sender.note(from, { what: 'key', group, isResent: true }, unhex(key.secret), {
       forDevice: device
     })
+  }
+
+  /** @param {string} group @param {string | undefined} nameKey @param {string} to @param {string} device */
+  async #sendNameKey(group, nameKey, to, device) {
+    const { attachment, directory, readers, sender } = this.#parts
+    await readers.refresh(await attachment.attached(), [to])
+    if (directory.known(to).devices.includes(device))
+      sender.note(to, { what: 'key', group, nameKey }, undefined, { forDevice: device })
   }
 
   /**

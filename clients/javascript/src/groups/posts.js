@@ -6,7 +6,7 @@ import { SignetError } from '../errors.js'
 import { factsOf } from '../message.js'
 import { temporary } from '../receiver.js'
 import { attempt, fingerprintOf, isHexId, readLine, sortable, textOf } from '../values.js'
-import { listedBy } from './membership.js'
+import { acceptedIn, listedBy } from './membership.js'
 
 /**
  * `at`: its position at the node. `version`: the room's newest at that time. `wasMember`: its author was a member when it arrived.
@@ -41,7 +41,8 @@ export class Posts {
     'self',
     'state',
     'unconfirmed',
-    'upkeep'
+    'upkeep',
+    'vouching'
   ])
 
   #parts
@@ -243,19 +244,30 @@ export class Posts {
     }
   }
 
+  /** Whether the author was a member. @param {Post} post @param {Facts} outside @param {any} say @returns {Promise<Verdict>} */
+  async #verdictOn(post, outside, say) {
+    const { attachment, records, self, vouching } = this.#parts
+    if (post.wasMember || outside.from === self.permalink) return 'yes'
+    const verdict = this.#verdictBy(records.find(post.id), records.peopleOf(post.id), post, outside, say)
+    const unproven =
+      verdict === 'unknown' && (await vouching.unprovenRecordOfFormerGroup(await attachment.attached(), post.id))
+    const isListed = unproven && this.#verdictBy(unproven, acceptedIn(unproven), post, outside, say) === 'yes'
+    return isListed ? 'unproven' : verdict
+  }
+
   /**
-   * Whether the author was a member. A former member's post must precede the end that the inbox had when this identity learned of the removal.
+   * A former member's post must precede the end that the inbox had when this identity learned of the removal.
+   * @param {import('./membership.js').GroupRecord | undefined} record @param {import('./membership.js').Membership} people
    * @param {Post} post @param {Facts} outside @param {any} say @returns {Verdict}
    */
-  #verdictOn({ id, position, at = position, version = 0, wasMember }, outside, say) {
-    const { records, oldGroups, self } = this.#parts
-    if (wasMember || outside.from === self.permalink || records.isMember(id, outside.from)) return 'yes'
-    const { versions = [], revoked = [] } = records.find(id) ?? {}
+  #verdictBy(record, people, { position, at = position, version = 0 }, outside, say) {
+    if (people.added.has(outside.from)) return 'yes'
+    const { versions = [], revoked = [] } = record ?? {}
     const removal =
-      versions[(records.peopleOf(id).removed.get(outside.from) ?? 0) - 1] ??
+      versions[(people.removed.get(outside.from) ?? 0) - 1] ??
       revoked.find(({ who, isDemotion }) => who === outside.from && !isDemotion)?.lost
     if (removal && at <= removal.seen && !(say.version?.number >= removal.number)) return 'yes'
-    if (!say.version && at <= (versions[0]?.seen ?? Infinity)) return oldGroups.wasMember(outside)
+    if (!say.version && at <= (versions[0]?.seen ?? Infinity)) return this.#parts.oldGroups.wasMember(outside)
     const isRemoved = removal || revoked.some(({ who }) => who === outside.from)
     return isRemoved && version <= versions.length ? 'no' : 'unknown'
   }
@@ -299,7 +311,7 @@ export class Posts {
     // Another chain of the same length has no higher number to show for it.
     const named = records.find(id)?.versions[say.version?.number - 1]
     if (!wasHeld && named && named.link !== say.version.link) await this.#readRecord(id, bot)
-    const verdict = this.#verdictOn(post, outside, say)
+    const verdict = await this.#verdictOn(post, outside, say)
     if (verdict === 'no') return !refuse('not_a_member', 'A post was sent after its author had left the group')
     post.wasMember = verdict === 'yes'
     const hasKey = key?.group === id

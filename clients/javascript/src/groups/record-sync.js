@@ -3,7 +3,7 @@ import { SignetError } from '../errors.js'
 import { runQuery } from '../queries.js'
 import { attempt, ignoring, inTurn, isGroupId, isHexId } from '../values.js'
 import { commonLength, continued } from './membership.js'
-import { unsealNameKey } from './names.js'
+import { keysOf, namingVersion, unsealNameKey } from './names.js'
 import { readVersion } from './version.js'
 
 /**
@@ -16,6 +16,7 @@ export class RecordSync {
   static uses = /** @type {const} */ ([
     'attachment',
     'changes',
+    'groupKeys',
     'oldGroups',
     'options',
     'readers',
@@ -122,8 +123,17 @@ export class RecordSync {
     if (isBehind) this.#behind.set(id, number)
     else this.#behind.delete(id)
     if (record.versions.length > 0) records.put(id, record, unsealNameKey(room.sealed, self.pair))
+    this.#askForName(id, room.named)
     if (common > 0 && common < Math.min(own.length, room.versions.length)) changes.repeatLostGrants(id, before, common)
     return true
+  }
+
+  /** The room's key of a name is only for the devices of that time. @param {string} id @param {unknown} named the version of that key */
+  #askForName(id, named) {
+    const { groupKeys, records } = this.#parts
+    const record = records.find(id)
+    const version = record && !keysOf(record, []) ? namingVersion(record) : undefined
+    if (version && version.link === named && records.isMember(id)) groupKeys.ask(id, version.link, version.by)
   }
 
   /** @param {string} id @param {string} bot @returns {GroupRecord} */
@@ -150,7 +160,7 @@ export class RecordSync {
       const options = { actor: `room/${id}`, text: String(versions.length) }
       const text = await runQuery(this.#parts.attachment, bot, 'record', options)
       const { newest = {}, readable, versions: page = [], key } = attempt(() => JSON.parse(text)) ?? {}
-      const result = { newest, sealed: String(key?.sealed), versions }
+      const result = { newest, named: key?.named, sealed: String(key?.sealed), versions }
       if (!Number.isSafeInteger(readable) || !Array.isArray(page))
         throw new SignetError('untrue', 'The room describes the record of a group incorrectly', { group: id })
       for (const fields of page) {

@@ -26,8 +26,9 @@ export class Vouching {
    * Resolves with the number of the last version that a proven device of somebody in charge has signed. That version vouches for all
    * earlier ones, because a client first removes the people whom it does not accept.
    * @param {Connection} connection @param {string} id @param {GroupRecord} record @param {GroupRecord} [before] as it is stored
+   * @param {boolean} [trustsRemovedDevices]
    */
-  async lastVouched(connection, id, record, before) {
+  async lastVouched(connection, id, record, before, trustsRemovedDevices = false) {
     const { records, self } = this.#parts
     const { versions, revoked, lostLinks } = record
     // A new member cannot know which devices were current before they were added, or those of an erased admin.
@@ -50,16 +51,29 @@ export class Vouching {
       const { number, by, parts } = version
       const isFounder = () =>
         known ? Membership.of(known).mayConvert(by, records.isErased) : by === ownerOf(id) || (isNew && parts > 0)
+      const isEarly = trustsRemovedDevices || number < joined || (isNew && records.isErased(by))
       const isTrusted =
         version.vouches &&
         (number === 1 ? isFounder() : accepted.without(revoked).mayVouch(by, records.isErased)) &&
-        (await this.#isProven(connection, version, number < joined || (isNew && records.isErased(by)), versions))
+        (await this.#isProven(connection, version, isEarly, versions))
       if (isTrusted) [vouched, accepted] = [number, listed]
       else if (version.vouches && accepted === listed) accepted = listed.copy()
       if (accepted !== listed) accepted.apply(version, knownPartOf(record, version))
       listed.apply(version, version)
     }
     return vouched
+  }
+
+  /**
+   * The removal of a device can name a version that a former member cannot read. The result, which is never stored, only tells
+   * whose earlier posts they show.
+   * @param {Connection} connection @param {string} id @returns {Promise<GroupRecord | undefined>}
+   */
+  async unprovenRecordOfFormerGroup(connection, id) {
+    const { records, self } = this.#parts
+    const record = records.find(id)
+    if (!record || listedBy(record.versions).added.has(self.permalink)) return undefined
+    return { ...record, vouched: await this.lastVouched(connection, id, record, record, true) }
   }
 
   /**

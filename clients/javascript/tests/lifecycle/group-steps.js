@@ -60,6 +60,7 @@ export function holds(view, { kind, person, title }) {
 export function record(world, group, { kind, person, title }) {
   const { model } = world
   const isMember = model.membersOf(group).includes(person)
+  group.changedAt = model.now
   if (kind === 'name') group.title = title
   if (kind === 'add' && !isMember) model.join(group, person)
   if (kind === 'demote') group.admins.delete(person)
@@ -158,16 +159,32 @@ export async function leaveGroup(world) {
   })
 }
 
+/**
+ * docs/reference/group-failures.md: a device that has missed the last changes of an erased admin undoes those that it cannot verify.
+ * @param {World} world @param {Group} group @param {Device} device that has just vouched for the group
+ */
+function followUnprovenChanges(world, group, { app }) {
+  const view = app.use((client) => viewOf(client, group))
+  for (const person of view ? world.model.membersOf(group) : []) {
+    const kind = ['add', 'promote'].find((each) => !holds(view, { kind: each, person }))
+    if (kind) record(world, group, { kind: kind === 'add' ? 'remove' : 'demote', person })
+  }
+}
+
 /** The first successor takes over each group that has lost its admins, even if their devices were away. @param {World} world */
 export async function succeed(world) {
   const { model } = world
+  const onlineAt = new Map(model.devices.map((device) => [device, device.onlineAt]))
   for (const group of model.livingGroups) {
+    const { changedAt } = group
+    const hasMissedChanges = (device) => onlineAt.get(device) < changedAt
     const erased = [...group.admins].filter(({ erasedAt }) => erasedAt < Infinity)
     for (const admin of erased) group.admins.delete(admin)
     const deviceOf = (person) => person && model.devicesOf(person).find(({ state }) => state === 'usable')
     // A member who was offline cannot verify the erased admin's last changes, until another admin connects and vouches for them.
     const voucher = erased.length > 0 && [...group.admins].map(deviceOf).find(Boolean)
     if (voucher) await voucher.app.close().then(() => wake(world, [voucher]))
+    if (voucher && hasMissedChanges(voucher)) followUnprovenChanges(world, group, voucher)
     if (group.admins.size > 0) continue
     const witness = model.membersOf(group).map(deviceOf).find(Boolean)
     if (witness) await wake(world, [witness])
@@ -176,6 +193,7 @@ export async function succeed(world) {
     if (group.isAbandoned) continue
     await act(world, deviceOf(successor), `takes over ${group.name}`, (client) => client.changeGroup(group.id, {}))
     record(world, group, { kind: 'promote', person: successor })
+    if (hasMissedChanges(deviceOf(successor))) followUnprovenChanges(world, group, deviceOf(successor))
     world.count('successions')
   }
 }

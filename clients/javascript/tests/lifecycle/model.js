@@ -43,6 +43,7 @@
  * @property {Person} owner
  * @property {Set<Person>} admins
  * @property {string} title the name that its members see
+ * @property {number} [changedAt] the step of its last change
  * @property {boolean} isAbandoned it has neither an admin nor a successor who can act, so it is no longer used
  * @property {{ person: Person, joinedAt: number, leftAt: number }[]} memberships
  *
