@@ -7,7 +7,12 @@ import { checkPrivacy } from './message.js'
 import { findVersion, nextVersion } from './objects.js'
 import { runQuery } from './queries.js'
 import { isGroup } from './queue.js'
-import { closedError, isHexId, mayBeUnawaited, needsMessengerError, permalinkOf, textOf, wrong } from './values.js'
+import { checkOptions, closedError, isBotName, isHexId, mayBeUnawaited, needsMessengerError, permalinkOf, textOf, wrong } from './values.js'
+
+const openOptions = [
+  'url', 'store', 'shared', 'create', 'identity', 'recoveryKey', 'invitation', 'profile', 'nodeKey', 'channel', 'mqttOptions', 'timeoutMs',
+  'privacy', 'attempts', 'messenger', 'marks', 'presence', 'pagedHistory', 'holdFilesMs', 'rooms'
+]
 
 /** What applications use. types/index.d.ts says what each member does. */
 export class Signet {
@@ -26,6 +31,7 @@ export class Signet {
 
   /** @param {import('signet-client').OpenOptions} options */
   static async open (options) {
+    checkOptions('open', options, openOptions)
     if (!options.shared) return Signet.#openAlone(options)
     if (!Signet.openShared) throw wrong('The option shared is for the tabs of a browser; in Node.js, one process opens a store')
     return Signet.openShared(options, async (own) => (await Signet.#openAlone(own)).#device)
@@ -40,7 +46,7 @@ export class Signet {
   }
 
   /** @param {import('signet-client').OpenOptions} options */
-  static async #openAlone ({ url, store, invitation = '', nodeKey = [], timeoutMs = connectMsMax, messenger = false, privacy, attempts, ...others }) {
+  static async #openAlone ({ url, store, invitation = '', nodeKey = [], timeoutMs = connectMsMax, messenger, privacy, attempts, ...others }) {
     const invited = readInvitation(invitation)
     const urls = [url ?? invited.url].flat()
     const nodeKeys = [nodeKey].flat()
@@ -51,9 +57,9 @@ export class Signet {
     if (!((others.holdFilesMs ?? 0) >= 0)) throw wrong(`holdFilesMs must be a number of milliseconds, not ${others.holdFilesMs}`)
     privacy ??= messenger ? 'required' : 'preferred'
     attempts ??= messenger ? 3 : Infinity
-    const [layers] = await Promise.all([messenger ? Signet.loadLayers() : {}, ready()])
+    await Promise.all([messenger && Signet.loadLayers(), ready()])
     const me = new Signet()
-    const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, layers, present: () => me.#device }
+    const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, present: () => me.#device }
     await me.#load(typeof store === 'string' ? Signet.namedStore(store) : store, options)
     const device = me.#device
     try {
@@ -69,7 +75,7 @@ export class Signet {
   async #load (store, options) {
     const device = new Device(this, this.#events, store, options, (error, isHeard) => device === this.#device && this.#ended(error, isHeard))
     try {
-      await device.load(options.layers)
+      await device.load(Signet.loadLayers)
     } catch (error) {
       await device.stop(error, true)
       if (error.code === 'taken_over' && store.whenFree) return this.#load(store, options)  // two tabs were making the identity
@@ -160,14 +166,14 @@ export class Signet {
   }
 
   listDevices () { return this.#attached((connection) => this.#device.ownDevices.list(connection)) }
-  addDevice (how = {}) { return this.#device.invitations.make(how ?? {}) }
+  async addDevice (how = {}) { return this.#device.invitations.make(checkOptions('addDevice', how ?? {}, ['expiresInMs'])) }
   removeDevice (publicKey) { return this.#device.ownDevices.remove(String(publicKey)) }
   pushKey () { return this.#attached((connection) => this.#device.push.key(connection)) }
   setPush (subscription) { return this.#device.push.set(subscription) }
 
   async makeRecoveryKey (how = {}) {
     const { recoveryKeys } = this.#device
-    return recoveryKeys.noteReturned(await recoveryKeys.make(how))
+    return recoveryKeys.noteReturned(await recoveryKeys.make(checkOptions('makeRecoveryKey', how, ['history', 'replace'])))
   }
 
   async renewKey () {
@@ -215,12 +221,12 @@ export class Signet {
   }
 
   async findBot (name) {
-    if (typeof name !== 'string' || !/^[a-z0-9_-]{1,64}$/.test(name)) throw wrong(`${name} is not the name of a bot`)
+    if (!isBotName(name)) throw wrong(`${name} is not the name of a bot`)
     const { bot } = await this.#attached((connection) => connection.ask('readers', { bot: name }))
     return isHexId(bot) ? bot : undefined
   }
 
-  query (bot, name, options = {}) { return runQuery(this.#device.attachment, bot, name, options) }
+  async query (bot, name, options = {}) { return runQuery(this.#device.attachment, bot, name, checkOptions('query', options, ['text', 'actor'])) }
 
   async signal (to, type, text = '') {
     const people = isGroup(to) ? this.#groups.records.closeCircle(to) : [permalinkOf(to)]
@@ -248,7 +254,7 @@ export class Signet {
   get contacts () { return this.#messenger.contacts.all }
   get groups () { return this.#groups.all }
   history (chat = undefined) { return this.#messenger.history.of(chat) }
-  async historyPage (chat = undefined, page = {}) { return this.#messenger.history.page(chat, page) }
+  async historyPage (chat = undefined, page = {}) { return this.#messenger.history.page(chat, checkOptions('historyPage', page, ['before', 'limit'])) }
   async catchUp () { await this.#messenger.readInbox() }
   async chats () { return this.#messenger.history.chats() }
   markRead (message) { this.#messenger.marks.read(message.link) }

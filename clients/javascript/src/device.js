@@ -119,8 +119,8 @@ export class Device {
     this.uploads = create(Uploads)
   }
 
-  /** @param {Record<string, Parameters<import('./parts.js').Create>[0]>} layers those above the core, by name, the lowest first */
-  async load(layers) {
+  /** @param {() => Promise<Record<string, Parameters<import('./parts.js').Create>[0]>>} loadLayers those above the core, by name, the lowest first */
+  async load(loadLayers) {
     const { create, options } = this
     this.store.allowCreation?.(Boolean(options.create !== false || options.identity || options.recoveryKey))
     this.state = await State.open(this.store)
@@ -129,7 +129,11 @@ export class Device {
     this.state.onWritten = (changes) => {
       if (this.events.has('change') && Object.keys(changes).some((key) => shownRows.test(key))) this.emit('change')
     }
+    // Without its layers, a messenger's store would acknowledge posts and unsends that nothing handles.
+    options.messenger ??= this.state.get('isMessenger') ?? false
+    const layers = options.messenger ? await loadLayers() : {}
     await this.self.load()
+    if (options.messenger && !this.state.get('isMessenger')) this.state.set({ isMessenger: true })
     this.directory = new Directory(
       this.state,
       (news) => news.who === this.self.permalink || this.emit('device', news),

@@ -37,7 +37,7 @@ const advice = {
   delayed: 'No action is needed. The client tries again.',
   quota: 'Messages wait and are sent when the quota allows it, but a file must be sent again. The operator can raise the quota.',
   acknowledged: 'The recipient already has the message. You can ask them to erase it with askToErase().',
-  not_found: 'For erase(), there is no such message of yours. For a file, it was deleted with its message. Otherwise this node is behind another one, and the client asks again.',
+  not_found: 'For erase(), there is no such message of yours. Otherwise this node is behind another one, and the client asks again.',
   handler_failed: 'The handler is called again with the same message, and later messages wait. To skip it, call setAside() on this error, or set the option `attempts`.',
   set_aside: 'The message is kept in me.setAside, and later messages are delivered.',
   unreadable: 'Later messages are not affected. Ask the author to send it again.',

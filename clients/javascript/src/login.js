@@ -4,6 +4,7 @@ import { SignetError } from './errors.js'
 
 export const method = 'signet-ed25519'
 const version = number(1, 2)
+const wordLengthMax = 64
 /** How the node listens, as it stands in the hello. */
 export const channels = { mqtt: 1, mqtts: 2, ws: 3, wss: 4 }
 
@@ -44,6 +45,12 @@ export function vouchedBy (keys, cluster, packet, now = Date.now()) {
 /** An invitation to a cluster: {word}, and of a link also {url, nodeKey}. */
 export function readInvitation (text) {
   const [url, fields] = String(text).replace(/\s/g, '').split('#')
+  // The node gets the word, so it must not be the secret of a device or a recovery key.
+  if (!url.includes('://') && url.length > wordLengthMax) {
+    throw new SignetError('invalid_argument', 'This is no word or link from the operator', {
+      advice: 'Pass the result of addDevice() as `identity`, and a recovery key as `recoveryKey`.'
+    })
+  }
   if (!url.includes('://')) return { word: url }
   const named = new URLSearchParams(fields)
   const link = { url, word: named.get('invitation'), nodeKey: named.get('node') }

@@ -4,7 +4,7 @@ import { base64, hex, join, unbase64 } from './crypto.js'
 import { isToMany } from './envelope.js'
 import { ReceivedFile, readCard } from './files/received.js'
 import { fileType } from './files/tree.js'
-import { isHexId, textOf, wrong } from './values.js'
+import { hintAtFindBot, isHexId, textOf, wrong } from './values.js'
 
 /**
  * A queued message, with its body in base64. `isQuiet`: it is internal to the client. `quiet`: whose devices it does not wake.
@@ -35,7 +35,8 @@ export function draftOf(
   content,
   { type, contentType = '', thread = '', replyTo = '', tag = '', expires, privacy, version } = {}
 ) {
-  if (!isHexId(to)) throw wrong(`The recipient must be a permalink of 64 lowercase hexadecimal digits, not ${to}`)
+  if (!isHexId(to))
+    throw wrong(`The recipient must be a permalink of 64 lowercase hexadecimal digits, not ${to}${hintAtFindBot(to)}`)
   if (![thread, replyTo].every((link) => link === '' || isHexId(link)))
     throw wrong('thread and replyTo must be links of messages')
   const end = expires === undefined ? undefined : Math.round(Number(expires))

@@ -3,12 +3,28 @@ import { SignetError } from './errors.js'
 import { ReceivedFile, readCard } from './files/received.js'
 import { Tree, fileType } from './files/tree.js'
 import { draftOf } from './message.js'
-import { attempt, needsMessengerError, textOf, wrong } from './values.js'
+import { attempt, checkOptions, needsMessengerError, textOf, wrong } from './values.js'
 
 /**
  * @typedef {import('./message.js').Draft} Draft
  * @typedef {{ name: string, draft: Draft, card?: import('./files/tree.js').Card, cancel?: (error: SignetError) => unknown }} Waiting
  */
+
+const sendOptions = [
+  'type',
+  'contentType',
+  'thread',
+  'replyTo',
+  'tag',
+  'expires',
+  'privacy',
+  'version',
+  'name',
+  'text',
+  'onProgress',
+  'onStored',
+  'signal'
+]
 
 export const isGroup = (/** @type {unknown} */ to) => typeof to === 'string' && to[64] === '/'
 
@@ -39,6 +55,7 @@ export class Queue {
    */
   add(to, content, how, queueId = `${this.#idPrefix}-${++this.#lastNumber}`) {
     const { layers, uploads, state } = this.#parts
+    checkOptions('send', how, sendOptions)
     const group = isGroup(to) ? to : undefined
     if (group && how.version) throw wrong('Versions can be sent to people and bots, but not to groups')
     const recipient = group ? layers.ask('roomOf', group) : to

@@ -355,7 +355,11 @@ export class Self {
       if (also && versions.filter((/** @type {any} */ { signers }) => signers.includes(spent)).length > 1)
         throw connection.drop(new SignetError('login_refused', 'Another device has used the invitation'))
       const equals = previous.equals || Boolean(fields.equals)
-      if (remove !== undefined && (!previous.devices.includes(remove) || remove === previous.paper))
+      if (remove !== undefined && remove === previous.paper)
+        throw wrong(
+          'The recovery key is not a device that can be removed; replace it with makeRecoveryKey({ replace })'
+        )
+      if (remove !== undefined && !previous.devices.includes(remove))
         throw wrong(`${remove} is not a device of this identity`)
       if (add && !remove && previous.devices.length === devicesMax)
         throw new SignetError('too_large', `An identity has at most ${devicesMax} devices: remove one`)

@@ -105,10 +105,13 @@ export class Unsends {
 
   /** @param {import('signet-client').Place & { to: string }} sent */
   async askToErase(sent) {
-    const { keyRequests, queue, resends } = this.#parts
+    const { keyRequests, queue, readers, resends } = this.#parts
     const { link } = placeOf(sent)
     keyRequests.noteUnsent(link)
-    return queue.add(sent.to, String(resends.indexOf(sent)), { type: 'signet.erase', replyTo: link })
+    // The nodes know the index and the link, so the request reveals nothing in plaintext.
+    const { isBot, asksForPlaintext } = readers.of(sent.to)
+    const privacy = isBot || asksForPlaintext ? 'off' : undefined
+    return queue.add(sent.to, String(resends.indexOf(sent)), { type: 'signet.erase', replyTo: link, privacy })
   }
 
   /** @param {Sent & { from?: string, originalIndex?: number }} sent @returns {Promise<'erased' | 'asked'>} */

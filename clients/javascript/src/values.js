@@ -32,6 +32,7 @@ export const newChanges = () => Object.create(null)
 export const isGroupId = (/** @type {unknown} */ value) =>
   typeof value === 'string' && /^[0-9a-f]{64}\/[0-9a-f]{32}$/.test(value)
 export const isHexId = (/** @type {unknown} */ value) => typeof value === 'string' && /^[0-9a-f]{64}$/.test(value)
+export const isBotName = (/** @type {unknown} */ value) => typeof value === 'string' && /^[a-z0-9_-]{1,64}$/.test(value)
 export const wrong = (/** @type {string} */ what) => new SignetError('invalid_argument', what)
 export const closedError = () => new SignetError('closed', 'The client was closed')
 export const cancelledError = () => new SignetError('aborted', 'The upload was cancelled')
@@ -39,10 +40,25 @@ export const needsMessengerError = (where = '') => wrong(`This needs Signet.open
 export const hasRecoveryKeyError = () => wrong('There is a recovery key. To make another, pass it as `replace`')
 export const takenOverError = () => new SignetError('taken_over', 'Another tab has opened this store')
 
+/** For a text that is no permalink, and may be the name of a bot. @param {unknown} value */
+export const hintAtFindBot = (value) => (isBotName(value) ? '; findBot() gives the permalink of a bot' : '')
+
 /** @param {string} value */
 export function permalinkOf(value) {
-  if (!isHexId(value)) throw wrong(`A permalink must be 64 lowercase hexadecimal digits, not ${value}`)
+  if (!isHexId(value))
+    throw wrong(`A permalink must be 64 lowercase hexadecimal digits, not ${value}${hintAtFindBot(value)}`)
   return value
+}
+
+/**
+ * Ignoring a misspelt option could send plaintext, create a new identity, or make a recovery key without history.
+ * @type {<T extends object>(call: string, options: T, names: string[]) => T}
+ */
+export function checkOptions(call, options, names) {
+  if (typeof options !== 'object') throw wrong(`The options of ${call}() must be an object`)
+  const unknown = Object.keys(options).find((name) => !names.includes(name))
+  if (unknown) throw wrong(`${call}() has no option ${unknown}; its options are ${names.join(', ')}`)
+  return options
 }
 
 /** Returns the result of `work`, or undefined if it throws. @type {<T>(work: () => T) => T | undefined} */

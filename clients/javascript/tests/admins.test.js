@@ -201,6 +201,35 @@ test('a removal that is combined with an addition while offline applies to a pos
   assert.ok(!texts(cat).includes('secret'))
 })
 
+test('an addition that has waited offline does not undo a later removal', async (t) => {
+  const { open, agree, errors, id, ann, bob, cat, dan } = await startGroup(t)
+  const laptop = await open(undefined, { identity: await ann.addDevice() })
+  await laptop.close()
+  const offline = await open(laptop.store, { url: await silentUrl(t), timeoutMs: 0 })
+  const interrupted = assert.rejects(offline.changeGroup(id, { add: links(dan) }), { code: 'closed' })
+  await until(async () => (await rowsOf(laptop.store, 'change/')).length > 0)
+  await Promise.all([offline.close(), interrupted])
+  await ann.changeGroup(id, { add: links(dan) })
+  await ann.changeGroup(id, { remove: links(dan) })
+  const online = await open(laptop.store)
+  await until(() => errors.some(({ code, to }) => code === 'invalid_argument' && to === dan.permalink))
+  await agree([online, bob, cat], [ann])
+  await online.changeGroup(id, { add: links(dan) })
+  await agree([online, bob, cat, dan], [ann])
+})
+
+test("a messenger's store that is opened without the option still takes posts and unsends", async (t) => {
+  const { open, id, ann, bob } = await startGroup(t)
+  const sent = await ann.send(bob.permalink, 'by mistake')
+  await has(bob, 'by mistake')
+  await bob.close()
+  await ann.send(id, 'meanwhile')
+  await sent.takeBack()
+  const plain = await open(bob.store, { messenger: undefined })
+  await has(plain, 'meanwhile')
+  await until(() => !texts(plain).includes('by mistake'))
+})
+
 test('of two overlapping changes, the later call wins', async (t) => {
   const { agree, id, ann, bob, cat, dan } = await startGroup(t)
   const overlap = (...changes) => Promise.all(changes.map((change) => ann.changeGroup(id, change)))

@@ -563,3 +563,22 @@ test('close() waits until a file is in the store, and the next run sends it', as
   await open({ store })
   assert.equal((await received).file.name, 'contract.txt')
 })
+
+test('a misspelt option is an error, and a secret in the wrong option does not reach the node', async (t) => {
+  const open = peopleAt(t, node, { messenger: true })
+  const me = await open()
+  const recoveryKey = await me.makeRecoveryKey()
+  const isRefusal = (pattern, secret) => (error) =>
+    error.code === 'invalid_argument' && pattern.test(error.message) && !error.message.includes(secret)
+  for (const secret of [await me.addDevice(), recoveryKey])
+    await assert.rejects(open({ invitation: secret }), isRefusal(/as `identity`.*as `recoveryKey`/, secret))
+  await assert.rejects(open({ recoverykey: recoveryKey }), isRefusal(/has no option recoverykey/, recoveryKey))
+  await assert.rejects(me.addDevice({ expiresIn: 60000 }), /has no option expiresIn;/)
+  await assert.rejects(me.makeRecoveryKey({ histroy: true, replace: recoveryKey }), /has no option histroy/)
+  await assert.rejects(me.historyPage(undefined, { limt: 1 }), /has no option limt/)
+  await assert.rejects(me.query(me.permalink, 'count', { kind: 'day' }), /has no option kind/)
+  await assert.rejects(me.query('room', 'count'), /findBot/)
+  await assert.rejects(me.send('room', 'hello'), /findBot/)
+  const { key } = (await me.listDevices()).find(({ kind }) => kind === 'recoveryKey')
+  await assert.rejects(me.removeDevice(key), /makeRecoveryKey/)
+})

@@ -77,7 +77,7 @@ test('a file is stored once for all who get it, and goes with the last message',
   const third = await pass(one, three, first.file)
   assert.equal(stored().length, before + 1)
   await Promise.all([one.erase(first), two.emptyInbox({ unread: true })])
-  await assert.rejects(second.file.blob(), { code: 'not_found' })
+  await assert.rejects(second.file.blob(), { code: 'not_found', message: /no longer has this file/ })
   const [refused, behind] = await Promise.allSettled([
     two.send(one.permalink, second.file),
     two.send(one.permalink, 'text')

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Connection } from '../src/connection.js'
 import { readReceipt } from '../src/envelope.js'
+import { Prover } from '../src/prover.js'
 import { Sender } from '../src/sender.js'
 import { has, messengers, texts } from './messengers.js'
+import { start as startAlone } from './restores.js'
 import { Node, next, until } from './support.js'
 
 let node
@@ -53,4 +55,19 @@ test('the copy of a message that the cluster refuses is withdrawn', async (t) =>
   await withdrawn
   await until(() => phone.pending === 0)
   assert.deepEqual([texts(laptop), texts(phone)], [['accepted'], ['accepted']])
+})
+
+test('a message stays in the history if a restore has lost its file', async (t) => {
+  const { open, backUp, restore } = await startAlone(t)
+  const [author, friend] = [await open({ marks: false }), await open({ marks: false })]
+  await author.makeRecoveryKey({ history: true })
+  backUp()
+  t.mock.method(Prover.prototype, 'take', () => {})
+  await author.send(friend.permalink, new File(['12 mg'], 'chart.txt'), { text: 'chart' })
+  const refused = next(author, 'outcome')
+  await restore()
+  assert.equal((await refused).error.code, 'file_missing')
+  await author.send(friend.permalink, 'later')
+  await author.catchUp()
+  assert.deepEqual(texts(author), ['chart', 'later'])
 })

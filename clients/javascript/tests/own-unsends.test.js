@@ -256,3 +256,14 @@ test('erase() fails if the client closes before the cluster has the request to d
   flush.mock.restore()
   await erased
 })
+
+test('a messenger can ask a bot to erase a message, and a misspelt option sends nothing', async (t) => {
+  const { open } = await start(t)
+  const author = await open()
+  const bot = await author.findBot('room')
+  await assert.rejects(author.send(bot, 'for a second', { privacy: 'off', ttl: 1000 }), /has no option ttl/)
+  const sent = await author.send(bot, 'by mistake', { privacy: 'off' })
+  await until(() => author.history(bot).some(({ from }) => from === bot))
+  assert.equal(await sent.takeBack(), 'asked')
+  assert.ok(!texts(author).includes('by mistake'))
+})

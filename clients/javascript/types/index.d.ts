@@ -4,7 +4,7 @@
 export type Privacy = 'required' | 'preferred' | 'off'
 
 export interface OpenOptions {
-  /** Enables history, contacts, delivery and read marks, and groups, on all devices. */
+  /** Enables history, contacts, delivery and read marks, and groups, on all devices. The default is true for a store that has been opened with it. */
   messenger?: boolean
   /** The default is 'required' for messengers, and otherwise 'preferred'. With 'off', others also send plaintext to this device. */
   privacy?: Privacy

@@ -20,6 +20,13 @@ export function readCard(bytes) {
     : undefined
 }
 
+/** @param {SignetError} cause */
+function explainFileError(cause) {
+  if (cause.code !== 'not_found') return cause
+  const what = 'The cluster no longer has this file; it has expired, was erased, or was lost in a restore'
+  return new SignetError('not_found', what, { cause, advice: 'Ask its author to send it again.' })
+}
+
 /** The file that a message names. Nothing is fetched before it is asked for. */
 export class ReceivedFile {
   #metadata
@@ -71,7 +78,9 @@ export class ReceivedFile {
     if (this.private || !connection.url.startsWith('ws')) return URL.createObjectURL(await this.blob())
     // The node keeps only the end of a long name, and it refuses the unpaired surrogates that encoding replaces.
     const name = textOf(bytesOf(this.name.slice(-200)))
-    const { path } = await connection.ask('file', { ticket: new Tree(this.#metadata).id, type: this.type, name })
+    const { path } = await connection
+      .ask('file', { ticket: new Tree(this.#metadata).id, type: this.type, name })
+      .catch((error) => Promise.reject(explainFileError(error)))
     return Object.assign(new URL(connection.url.replace('ws', 'http')), { pathname: path, search: '' }).href
   }
 
@@ -96,7 +105,7 @@ export class ReceivedFile {
         }
       } catch (/** @type {any} */ error) {
         if (!connection.isOver && (!['wrong_hash', 'unavailable'].includes(error.code) || ++failures === triesMax))
-          throw error
+          throw explainFileError(error)
         attachment.leave(connection)
         await attachment.pause(0)
       }

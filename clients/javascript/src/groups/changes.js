@@ -12,8 +12,9 @@ import { signVersion, successorsMax } from './version.js'
  * @typedef {import('./plan.js').Change} Change
  *
  * `bot`: it creates the group. `wasOffline`: its removals and its name count even if the rest fails. `attempt`: the link of the last
- * version that was signed for it. `key`: by which later posts wait for it. `basis`: it corrects a conversion.
- * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, attempt?: string, key?: string,
+ * version that was signed for it. `key`: by which later posts wait for it. `basis`: it corrects a conversion. `knownVersions`: how many
+ * its caller knew while offline.
+ * @typedef {Change & { group: string, bot?: string, wasOffline?: boolean, knownVersions?: number, attempt?: string, key?: string,
  *   basis?: import('./names.js').Basis }} Pending
  */
 
@@ -190,7 +191,7 @@ export class Changes {
     const accepted = isFirst ? new Membership() : records.peopleOf(id)
     const hasMessenger = (/** @type {string} */ who) => readers.of(who).readsCharters
     const outcome = outcomeOf(accepted, change, { me, isErased: records.isErased, hasMessenger })
-    for (const who of add) if (!accepted.added.has(who)) this.#checkNewMember(who)
+    for (const who of add) if (!accepted.added.has(who)) this.#checkNewMember(who, change)
     const unable = promote.find(
       (who) => outcome.admins.includes(who) && !accepted.admins.includes(who) && !hasMessenger(who)
     )
@@ -211,9 +212,18 @@ export class Changes {
     return this.submissionOf(id, versionsFor(listed, accepted, outcome, me), outcome.members, name, change.basis)
   }
 
-  /** @param {string} who */
-  #checkNewMember(who) {
-    const { records, readers } = this.#parts
+  /** An addition that has waited offline must not undo a removal that its caller did not know. @param {string} who @param {Pending} change */
+  #checkNewMember(who, { group, knownVersions = Infinity }) {
+    const { records, readers, self } = this.#parts
+    const unseen = records.find(group)?.versions.slice(knownVersions) ?? []
+    if (unseen.some(({ remove, device }) => remove.includes(who) && device !== self.key)) {
+      const what = `${who} has left or was removed while this device was offline; nobody was added`
+      throw new SignetError('invalid_argument', what, {
+        to: who,
+        group,
+        advice: 'Add them again if they should return.'
+      })
+    }
     if (readers.of(who).readsNotes && !records.isErased(who)) return
     const why = records.isErased(who) ? 'is unknown or was erased' : 'has no device that supports groups'
     const advice = 'Check the permalink. Each member must have logged in once with the JavaScript client.'

@@ -118,7 +118,8 @@ export class Groups {
     const mayBeInCharge = !wasOffline || this.records.peopleOf(group).isInCharge(self.permalink, this.records.isErased)
     if (!this.records.botOf(group) || !mayBeInCharge) throw notAuthorizedError(group)
     if (remove.includes(self.permalink)) throw wrong('To leave a group, call leaveGroup()')
-    await this.#make({ group, add, remove, promote, demote, name: asked.name, wasOffline })
+    const knownVersions = wasOffline ? this.records.find(group)?.versions.length : undefined
+    await this.#make({ group, add, remove, promote, demote, name: asked.name, wasOffline, knownVersions })
   }
 
   /** @param {string} group */

@@ -68,10 +68,11 @@ export class OwnCopies {
     }
   }
 
-  /** A copy can be too large once it is encrypted. After `fork`, the message may have been sent. @param {import('../message.js').Draft} draft @param {SignetError} error */
+  /** A copy can be too large once it is encrypted. @param {import('../message.js').Draft & { outcome?: string }} draft @param {SignetError} error */
   noteRefusal(draft, { code }) {
     if (this.#parts.closed) return
-    if (code !== 'fork') mayBeUnawaited(this.withdraw(draft))
+    const mayHaveArrived = code === 'fork' || draft.outcome === 'accepted' // The latter precedes a restore of the cluster.
+    if (!mayHaveArrived) mayBeUnawaited(this.withdraw(draft))
     const note = code === 'too_large' && directNoteIn(draft)
     if (note?.what === 'sent' && note.message.index) this.#announceMissing(note.message)
   }
