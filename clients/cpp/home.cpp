@@ -313,6 +313,15 @@ result<std::map<std::string, permalink>> home::read_aliases() const {
   return out;
 }
 
+/// Entries that are no permalinks stay, so that a typing mistake in one can still be corrected.
+static status change_aliases(const fs::path& directory, const std::function<status(nlohmann::json&)>& change) {
+  const auto saved = read_saved_text(directory / "aliases.json", json_file_bytes_max);
+  if (!saved && saved.error().code != ec::not_found)
+    return std::unexpected(saved.error());
+  auto all = saved ? parse_json(as_text(*saved)) : nlohmann::json::object();
+  return change(all).and_then([&] { return write_file(directory / "aliases.json", as_bytes(all.dump(2) + "\n"), true); });
+}
+
 status home::set_alias(const std::string& name, const permalink& who) const { return set_aliases({{name, who}}); }
 
 status home::set_aliases(const std::map<std::string, permalink>& added) const {
@@ -323,16 +332,22 @@ status home::set_aliases(const std::map<std::string, permalink>& added) const {
       return fail(ec::configuration, "\"" + name + "\" is an identity of yours; choose another name");
   }
   const auto held = lock_json_file("aliases.json");
-  if (!held)
-    return std::unexpected(held.error());
-  // Entries that are no permalinks stay, so that a typing mistake in one can still be corrected.
-  const auto saved = read_saved_text(directory_ / "aliases.json", json_file_bytes_max);
-  if (!saved && saved.error().code != ec::not_found)
-    return std::unexpected(saved.error());
-  auto all = saved ? parse_json(as_text(*saved)) : nlohmann::json::object();
-  for (const auto& [name, who] : added)
-    all[name] = who.hex();
-  return write_file(directory_ / "aliases.json", as_bytes(all.dump(2) + "\n"), true);
+  return held.and_then([&](const auto&) {
+    return change_aliases(directory_, [&](nlohmann::json& all) {
+      for (const auto& [name, who] : added)
+        all[name] = who.hex();
+      return status{};
+    });
+  });
+}
+
+status home::remove_alias(const std::string& name) const {
+  const auto held = lock_json_file("aliases.json");
+  return held.and_then([&](const auto&) {
+    return change_aliases(directory_, [&](nlohmann::json& all) -> status {
+      return all.erase(name) > 0 ? status{} : fail(ec::not_found, "the alias " + name + " in " + directory_.string());
+    });
+  });
 }
 
 status home::save_contact(const permalink& who, std::span<const bytes> chain) const {

@@ -91,6 +91,7 @@ public:
   status set_alias(const std::string& name, const permalink& who) const;
   /// The same for many names, with one write.
   status set_aliases(const std::map<std::string, permalink>& added) const;
+  status remove_alias(const std::string& name) const;
   /// It fails if their file exists and cannot be read.
   result<std::map<std::string, permalink>> read_aliases() const;
   /// For showing names: none after a failure.

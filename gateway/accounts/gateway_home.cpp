@@ -142,6 +142,12 @@ result<std::map<account_id, std::string>> gateway_home::read_removals() const {
   });
 }
 
+result<std::set<std::string>> gateway_home::read_removed_names() const {
+  return read_removals().transform([](const std::map<account_id, std::string>& removals) {
+    return std::set<std::string>{std::from_range, removals | std::views::values};
+  });
+}
+
 bool gateway_home::is_removed(const account_config& account) const {
   std::error_code unknown;
   return std::filesystem::exists(removal_file(account.id, account.name), unknown);

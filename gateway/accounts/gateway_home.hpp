@@ -56,6 +56,8 @@ public:
   /// `ids`: those that the store knows under this name. With any, the account's file need not exist.
   status remove(const std::string& name, std::set<account_id> ids) const;
   result<std::map<account_id, std::string>> read_removals() const;
+  /// The names that an earlier account has had, which was removed or erased.
+  result<std::set<std::string>> read_removed_names() const;
   bool is_removed(const account_config& account) const;
   /// Copies the node keys that the owner's home has pinned, unless the gateway has pinned its own.
   status adopt_pins(const std::vector<std::string>& urls) const;

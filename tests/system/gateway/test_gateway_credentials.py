@@ -12,6 +12,7 @@ import unittest
 from tests.system.client.signet_client import mqtt
 from tests.system.gateway.front_door import FrontDoor
 from tests.system.gateway.mqtt_device import V5, MqttTest
+from tests.system.support.processes import wait_for
 from tests.system.support.node import make_certificate
 from tests.system.support.processes import wait_for
 
@@ -127,7 +128,21 @@ class Certificates(unittest.TestCase):
         time.sleep(1)  # the validity of a certificate begins at a whole second
         self.cluster.add_account(node, "stolen")
         self.assertEqual(self.log_in(node, earlier)[1], BAD_LOGIN)
-        self.assertEqual(self.log_in(node, issue(self.files, "later", "stolen", self.authority))[1], 0)
+        later = issue(self.files, "later", "stolen", self.authority)
+        self.assertEqual(self.log_in(node, later)[1], 0)
+
+    def test_the_name_of_an_erased_account_refuses_its_certificates_and_a_new_name_does_not(self):
+        node = self.nodes[1]
+        account = self.cluster.add_account(node, "erased")
+        certificates = [issue(self.files, name, name, self.authority) for name in ("erased", "imported")]
+        self.cluster.signet("member", "erase", account.permalink, "--data", node.data)
+        wait_for("the erasure", lambda: not (node.data / "gateway-home/gateway/identities/erased").exists())
+        self.cluster.signet("id", "alias", "erased", "--remove")
+        time.sleep(1)
+        fleet = self.files / "fleet.csv"
+        fleet.write_text("name\nerased\nimported\n")
+        self.cluster.gateway_command(node, "add", "--csv", fleet, "--passwords", self.files / "passwords.csv")
+        self.assertEqual([self.log_in(node, each)[1] for each in certificates], [BAD_LOGIN, 0])
 
     def test_it_opens_no_other_account_and_needs_the_authority(self):
         for name in "pump", "valve":

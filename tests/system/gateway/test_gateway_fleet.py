@@ -82,6 +82,8 @@ class DeviceFile(MqttTest):
             self.connect(each).publish("to/hub", b"1")
         self.assertEqual(self.subscriber(hub, "from/#").read(2), [("from/meter", b"1"), ("from/valve", b"1")])
         self.assertIn("exists with other settings", self.add(b"name,allow\nmeter,bob\n").stderr)
+        self.gateway.command("gateway", "remove", "valve")
+        self.assertIn("valve was removed", self.add(b"name\nvalve\n").stderr)
 
     def test_a_repeat_replaces_the_password_of_an_account_that_was_not_saved(self):
         arguments = b"name,allow\nsaved,bob\nunsaved,bob\n", "--passwords", "repeated.csv"

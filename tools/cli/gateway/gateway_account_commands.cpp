@@ -68,9 +68,12 @@ status add_account(const account_command_flags& flags, const common_flags& commo
     return std::unexpected(editor.error());
 
   const auto& files = editor->files;
+  const auto removed = files.read_removed_names();
+  if (!removed)
+    return std::unexpected(removed.error());
   const auto who =
       check_free_account_name(files, *owner, flags.name).and_then([&](const std::optional<own_identity>& left) {
-        if (left)
+        if (removed->contains(flags.name))
           gateway::revoke_earlier_certificates(*settings);
         return left ? result<own_identity>{*left} : files.identities(flags.name).make_identity(flags.name);
       });

@@ -27,7 +27,8 @@ status check_gateway_home(const common_flags& common) {
     if (in({}) > until)
       return fail(ec::configuration,
                   "the node in " + data +
-                      " runs no gateway; add [gateway] with a listener to cluster.conf, and restart the node");
+                      " runs no gateway; add [gateway] with a listener to cluster.conf, and restart the node. For a "
+                      "separate gateway, such as that of signet dev --gateway, leave out --data");
     pause_for(std::chrono::milliseconds{100});
   }
   if (const auto stored = files.replication(); stored && stored->is_moved)

@@ -16,6 +16,7 @@ namespace {
 struct new_device {
   device_row row;
   std::optional<own_identity> identity;
+  bool was_removed = false;
   gateway::account_settings settings{};
   std::string password{};
   bool is_published = false;
@@ -66,6 +67,9 @@ public:
 
 private:
   status find_new(const std::vector<device_row>& rows) {
+    const auto removed = access_.home.read_removed_names();
+    if (!removed)
+      return std::unexpected(removed.error());
     for (const auto& row : rows) {
       if (const auto known = access_.home.load(row.name)) {
         warn_if_different(row, (*known)->settings);
@@ -74,7 +78,10 @@ private:
       auto left = check_free_account_name(access_.home, owner_, row.name);
       if (!left)
         return std::unexpected(at_place(row.place, left.error()));
-      devices_.push_back({row, std::move(*left)});
+      const bool was_removed = removed->contains(row.name);
+      if (was_removed)
+        print_warning(row.place + ": " + row.name + " was removed, and is added again with a new password");
+      devices_.push_back({row, std::move(*left), was_removed});
     }
     return {};
   }
@@ -96,7 +103,7 @@ private:
       if (!settings)
         return std::unexpected(at_place(each.row.place, settings.error()));
       each.settings = std::move(*settings);
-      if (each.identity)
+      if (each.was_removed)
         gateway::revoke_earlier_certificates(each.settings);
       each.settings.permalink = owner_.permalinks.at(each.row.name).hex();
     }

@@ -198,7 +198,12 @@ CLI::Option* add_repeatable_option(CLI::App& command, const std::string& name, s
 
 result<permalink> known_names::resolve(const std::string& name) const {
   const auto found = permalinks.find(name);
-  return found == permalinks.end() ? where.resolve(name) : found->second;
+  if (found != permalinks.end())
+    return found->second;
+  return where.resolve(name).transform_error([](error why) {
+    why.context += why.code == ec::unknown_identity ? ". If it is a bot, deploy it first" : "";
+    return why;
+  });
 }
 
 void add_account_options(CLI::App& command, account_flags& into) {

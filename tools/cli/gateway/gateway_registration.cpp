@@ -28,8 +28,12 @@ result<std::optional<own_identity>> check_free_account_name(const gateway_home& 
                                         ", and an account needs an identity of its own; choose another name");
   if (const auto other = owner.permalinks.find(name);
       other != owner.permalinks.end() && (!left || left->who() != other->second))
-    return fail(ec::already_exists, name + " is an alias of " + other->second.hex() + " in " +
-                                        owner.where.directory().string() + "; choose another name");
+    return fail(ec::already_exists,
+                name + " is an alias of " + other->second.hex() + " in " + owner.where.directory().string() +
+                    "; choose another name or, if that account was erased or a restore has lost it, "
+                    "run: "
+                    "signet id alias " +
+                    name + " --remove");
   return left ? std::optional{*left} : std::nullopt;
 }
 

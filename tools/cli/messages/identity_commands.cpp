@@ -17,7 +17,7 @@ namespace {
 struct identity_flags {
   std::string name, as, client_id, permalink, save, invitation, privacy;
   tls_trust trust;
-  bool reusable = false, options = false, permalink_only = false;
+  bool reusable = false, options = false, permalink_only = false, removes = false;
   std::uint32_t life_s = 300;
 };
 
@@ -242,13 +242,16 @@ void add_identity_commands(CLI::App& app, invocation& call) {
 
   auto* alias = id->add_subcommand("alias", "Define a local name for another person's permalink, for use with options such as --to");
   alias->add_option("NAME", flags->name, "The alias to define")->required();
-  alias->add_option("PERMALINK", flags->permalink, "Permalink that the alias stands for (64 hexadecimal digits)")->required();
+  auto* target = alias->add_option("PERMALINK", flags->permalink, "Permalink that the alias stands for (64 hexadecimal digits)");
+  alias->add_flag("--remove", flags->removes, "Delete the alias instead")->excludes(target);
   add_home(*alias, call);
   example(*alias, "signet id alias dave 3b1f6c0a9d2e47f8b5a1c3e7d9024f6881ace0b2d4f61357a9c8e0b1d2f3a4c5");
   alias->callback([flags, &call] {
     auto who = permalink::parse(flags->permalink);
-    auto set = who ? home::find(call.flags.home).set_alias(flags->name, *who)
-                   : status(fail(ec::configuration, "\"" + flags->permalink + "\" is not a permalink (64 hexadecimal digits)"));
+    const auto where = home::find(call.flags.home);
+    auto set = flags->removes ? where.remove_alias(flags->name)
+               : who          ? where.set_alias(flags->name, *who)
+                              : status(fail(ec::configuration, "\"" + flags->permalink + "\" is not a permalink (64 hexadecimal digits)"));
     call.code = set ? exit_good : report(set.error(), call.flags);
   });
 
