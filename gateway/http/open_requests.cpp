@@ -1,6 +1,7 @@
 #include "gateway/http/open_requests.hpp"
 
 #include "gateway/accounts/credentials.hpp"
+#include "messages/entries/subjects.hpp"
 
 namespace signet::gateway {
 namespace {
@@ -24,9 +25,14 @@ void remember_request(const exchange& at, const actor_call& call, const send_out
   if (find_stored_key(at, key.name))
     return;
   at.shared.disk->write_and_wait([&](storage::write_txn& txn) {
-    if (!find_key(txn, account.id, key.name, {}))
-      put_key(txn, account.id, key.name, {key.fingerprint, sent.link, sent.is_private},
-              call.is_kept_open ? open_request_lifetime : idempotency_key_lifetime);
+    if (find_key(txn, account.id, key.name, {}))
+      return;
+    put_key(txn, account.id, key.name, {key.fingerprint, sent.link, sent.is_private},
+            call.is_kept_open ? open_request_lifetime : idempotency_key_lifetime);
+    if (const auto& name = call.request.subject; name && call.is_kept_open) {
+      const auto subject = subject_id(permalink::parse(account.settings.permalink).value(), *name).value();
+      put_reply(txn, account.id, key.name, {subject, {}, {}});
+    }
   });
   const auto reply = pending.reply.poll().value_or(nullptr);
   if (reply && call.is_kept_open) {

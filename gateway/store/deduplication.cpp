@@ -54,6 +54,16 @@ std::optional<stored_reply> find_reply(const storage::read_txn& txn, bytes_view 
   });
 }
 
+std::vector<bytes> find_replies_of(const storage::read_txn& txn, const account_id& account,
+                                   const std::function<bool(const permalink&)>& selects) {
+  std::vector<bytes> out;
+  scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
+    if (selects(row_reader{each.value}.fixed<permalink>()))
+      out.push_back(to_bytes(each.key));
+  });
+  return out;
+}
+
 bool has_expired(const stored_reply& reply, wall_ms now) { return value(reply.expires) != 0 && now >= reply.expires; }
 
 std::string id_of_reply(const stored_reply& reply) { return read_json_text<identified_reply>(reply.json).id; }
@@ -205,20 +215,22 @@ void copy_reply(storage::write_txn& txn, const account_id& account, const std::s
 
 void erase_replies(storage::write_txn& txn, const account_id& account,
                    const std::function<bool(const permalink&)>& selects) {
-  std::vector<bytes> keys;
-  scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
-    if (selects(row_reader{each.value}.fixed<permalink>()))
-      keys.push_back(to_bytes(each.key));
-  });
-  for (const auto& key : keys)
+  for (const auto& key : find_replies_of(txn, account, selects))
     erase_reply(txn, key, find_reply(txn, key).value());
+}
+
+void end_open_requests(storage::write_txn& txn, const account_id& account,
+                       const std::function<bool(const permalink&)>& selects, const std::string& json) {
+  for (const auto& key : find_replies_of(txn, account, selects))
+    if (find_reply(txn, key).value().json.empty())
+      apply_changes(txn, rows_of_reply(txn, key, {{}, {}, json}));
 }
 
 std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,
                                         const std::string& name, const std::function<stored_reply()>& reply) {
   const auto key = row_key(account, as_bytes(name));
   const auto found = txn.get(table::keys, key);
-  if (!found || found->size() != accepted_key_bytes || txn.get(table::replies, key))
+  if (!found || found->size() != accepted_key_bytes || !find_reply(txn, key).value_or(stored_reply{}).json.empty())
     return {};
   auto out = rows_of_reply(txn, key, reply());
   out.push_back({row_change::kind::put, table::key_expiry, expiry_key(end_of_new_key(), key)});

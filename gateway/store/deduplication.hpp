@@ -9,7 +9,7 @@
 //   name        'i' ‖ keyed hash of the header 32  |  'q' ‖ session token 8 ‖ packet id 2 ‖ fingerprint 32
 //   keys        account ‖ name → fingerprint 32 ‖ link 32 ‖ private u8 ‖ [id of a reply that was deleted, as text];
 //               shorter if it was damaged
-//   replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON
+//   replies     account ‖ name → author 32 ‖ expiry u64 ‖ the reply as JSON; empty while a subject's request is open
 //   key_expiry  time u64 ‖ account ‖ name → 'r' if only the reply expires; otherwise any further names, each sized
 
 #include "gateway/store/store.hpp"
@@ -61,6 +61,9 @@ void copy_reply(storage::write_txn& txn, const account_id& account, const std::s
 /// Erases the account's replies whose person `selects` chooses. A repeat is then told that its reply is gone.
 void erase_replies(storage::write_txn& txn, const account_id& account,
                    const std::function<bool(const permalink&)>& selects);
+/// Gives this reply to the account's open requests of the subjects that `selects` chooses.
+void end_open_requests(storage::write_txn& txn, const account_id& account,
+                       const std::function<bool(const permalink&)>& selects, const std::string& json);
 /// The rows that put_reply() would write, and one with which the key then ends like a new idempotency key. Empty: the
 /// key is unknown or has its reply.
 std::vector<row_change> plan_late_reply(const storage::read_txn& txn, const account_id& account,

@@ -5,6 +5,8 @@
 #include "messages/entries/actor_request.hpp"
 #include "messages/entries/subjects.hpp"
 
+#include <nlohmann/json.hpp>
+
 namespace signet::gateway {
 namespace {
 
@@ -38,6 +40,9 @@ std::set<permalink> find_stored_subjects(const storage::read_txn& txn, const acc
 void erase_subject_copies(storage::write_txn& txn, const account_id& account, const permalink& owner,
                           const std::set<permalink>& subjects) {
   const auto is_erased = [&](const permalink& who) { return subjects.contains(who); };
+  // The cluster deletes their outcomes, perhaps before the gateway has read them.
+  const nlohmann::json refusal{{"sentence", erased_subject_sentence}};
+  end_open_requests(txn, account, is_erased, nlohmann::json{{"type", refusal_type}, {"text", refusal.dump()}}.dump());
   erase_replies(txn, account, is_erased);
   for (const auto& lane : find_lanes(txn, account.view())) {
     std::vector<bytes> copies;

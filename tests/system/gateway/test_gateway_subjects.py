@@ -71,6 +71,18 @@ class Subjects(GatewayTest):
         self.order("member", "erase", self.other.account.permalink)
         wait_for("its other subject", lambda: self.notes("d") == [])
 
+    def test_the_open_request_of_an_erased_subject_is_refused(self):
+        self.order("actor", "call", "till", "cart/g", "Add", "1")
+        self.order("actor", "stop", "till", "cart/g")
+        self.note(self.backend, "h", "leaving", "first")
+        headers = {"Signet-Subject": "leaving", "Idempotency-Key": "open"}
+        request = "POST", f"{CART}g?type=Note&wait=1", b'"second"', headers
+        url = f"{CART}g/{self.backend.request(*request, 202).json['id']}?wait=1"
+        self.backend.request("GET", url, status=202)
+        self.backend.request("DELETE", "/v1/subjects/leaving", status=202)
+        self.assertIn("erased", self.backend.request("GET", url, status=422).json["detail"])
+        self.backend.request(*request, 422)
+
     def test_a_key_belongs_to_its_subject_and_a_bad_name_is_refused(self):
         self.note(self.backend, "e", "first", "same")
         self.assertEqual(self.note(self.backend, "e", "second", "same", 422)["code"], "already_exists")
