@@ -166,7 +166,7 @@ export async function leaveGroup(world) {
 function followUnprovenChanges(world, group, { app }) {
   const view = app.use((client) => viewOf(client, group))
   for (const person of view ? world.model.membersOf(group) : []) {
-    const kind = ['add', 'promote'].find((each) => !holds(view, { kind: each, person }))
+    const kind = /** @type {const} */ (['add', 'promote']).find((each) => !holds(view, { kind: each, person }))
     if (kind) record(world, group, { kind: kind === 'add' ? 'remove' : 'demote', person })
   }
 }
