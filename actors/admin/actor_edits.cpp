@@ -88,7 +88,8 @@ bool is_versioned_state(const nlohmann::json& state) {
          state["$version"].is_number_unsigned() && state["$version"] != 0;
 }
 
-result<bot_memory> read_new_state(const std::string& text, const bot_memory& current) {
+/// `version`: that of the actor's kind in the current release.
+result<bot_memory> read_new_state(const std::string& text, const bot_memory& current, std::uint32_t version) {
   const auto parsed = parse_json(text);
   if (parsed.is_discarded())
     return refuse_edit("the state is not one JSON value. Of an export, pass only the field \"state\" of one line");
@@ -107,10 +108,13 @@ result<bot_memory> read_new_state(const std::string& text, const bot_memory& cur
     return refuse_edit("this actor has a binary state. Give it as {\"$bytes\": BASE64URL}, or repair it with a handler "
                        "and signet actor call");
   const bool has_version = parsed.contains("$version") || parsed.contains("$state");
-  if (has_version ? !is_versioned_state(parsed) : parse_json(as_text(current.data)).contains("$version"))
+  const bool needs_version = version > 1 || parse_json(as_text(current.data)).contains("$version");
+  if (has_version ? !is_versioned_state(parsed) : needs_version)
     return refuse_edit(
         "this actor's state has a version. Give exactly {\"$version\": N, \"$state\": STATE}, where N is "
         "the number that its kind declares for this form, or 1 for the form before the first migration");
+  if (has_version && parsed["$version"] > version)
+    return refuse_edit(fmt::format("the current release reads states of this kind only up to version {}", version));
   return bot_memory{true, to_bytes(as_bytes(compact_json(text)))};
 }
 
@@ -164,8 +168,9 @@ void take_letter_of_call(const storage::read_txn& txn, const permalink& bot, adm
 
 result<bot_turn> plan_set(const operator_target& to, const admin::actors::edit_request& asked) {
   return begin_operator_turn(to, asked.actor, false, asked.if_turn).and_then([&](bot_turn turn) -> result<bot_turn> {
-    auto state =
-        read_new_state(asked.state, storage::find_bot_memory(to.txn, to.bot, turn.user).value_or(bot_memory{}));
+    const auto program = bots::read_manifest(storage::find_release(to.txn, to.bot).value().manifest);
+    auto state = read_new_state(asked.state, storage::find_bot_memory(to.txn, to.bot, turn.user).value_or(bot_memory{}),
+                                program.state_version_of(asked.actor.substr(0, asked.actor.find('/'))));
     if (!state)
       return std::unexpected(state.error());
     if (state->data.size() > bot_state_bytes_max)

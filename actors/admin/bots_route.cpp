@@ -143,6 +143,10 @@ private:
     return out;
   }
 
+  bool is_rolled_back(log_index release) const {
+    return storage::get<storage::table::rolled_back_releases>(txn_, {who_, value(release)}).has_value();
+  }
+
   std::vector<api::release_entry> releases() {
     std::vector<api::release_entry> out;
     const auto runs = storage::find_bot(txn_, who_)->release;
@@ -150,6 +154,7 @@ private:
       out.push_back({.release = value(each.index),
                      .time_ms = value(each.row.time),
                      .runs = each.index == runs,
+                     .rolled_back = is_rolled_back(each.index),
                      .deployed = describe(each.row)});
     show_pins(txn_, who_, out);
     return out;
@@ -402,7 +407,7 @@ private:
   log_index release_before(const permalink& who, log_index runs) const {
     log_index out{};
     for (const auto& each : storage::read_releases(txn_, who))
-      if (each.index < runs)
+      if (each.index < runs && !is_rolled_back(each.index))
         out = each.index;
     return out;
   }
@@ -542,6 +547,9 @@ private:
       if (!manifest.open_to_named_clients.empty() && storage::find_level(txn_) < level_of_named_clients)
         return fail(ec::configuration,
                     "named clients in open_to_clients need cluster feature level 5; finish the rolling upgrade first");
+      if (!manifest.state_versions.empty() && storage::find_level(txn_) < storage::level_of_operators)
+        return fail(ec::configuration,
+                    "the version of a kind needs cluster feature level 5; finish the rolling upgrade first");
       if (manifest.network && !asked.allow_network)
         return fail(ec::configuration,
                     "this program requires network access; to grant it: signet bot deploy --allow-network");

@@ -48,6 +48,18 @@ void read_named_clients(json_fields& fields, program_manifest& into) {
   }
 }
 
+void read_state_versions(json_fields& fields, program_manifest& into) {
+  constexpr auto field = "state_versions";
+  const auto* entries = fields.find(field);
+  if (entries == nullptr)
+    return;
+  json_fields versions{*entries, field};
+  for (const auto& kind : into.actors)
+    if (const auto version = versions.find_number(kind.c_str(), 2, UINT32_MAX))
+      into.state_versions[kind] = static_cast<std::uint32_t>(*version);
+  versions.end();
+}
+
 } // namespace
 
 std::string to_text(const program_manifest& manifest) {
@@ -68,6 +80,8 @@ std::string to_text(const program_manifest& manifest) {
     out["open_to_clients"] = manifest.open_to_clients;
   if (!manifest.open_to_named_clients.empty())
     out["open_to_named_clients"] = manifest.open_to_named_clients;
+  if (!manifest.state_versions.empty())
+    out["state_versions"] = manifest.state_versions;
   return out.dump(2);
 }
 
@@ -109,6 +123,7 @@ program_manifest read_manifest(std::string_view text) {
     out.open_to_clients.push_back(name);
   });
   read_named_clients(fields, out);
+  read_state_versions(fields, out);
   fields.end();
   return out;
 }

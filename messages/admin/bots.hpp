@@ -144,11 +144,11 @@ struct description {
 
 struct release_entry {
   std::uint64_t release{}, time_ms{};
-  bool runs{};
+  bool runs{}, rolled_back{};
   field_group<deployment> deployed{};
   std::uint64_t pinned{};
   std::vector<std::string> pinned_actors{}; ///< the first ones
-  SIGNET_JSON_FIELDS(release, time_ms, runs, deployed, pinned, pinned_actors)
+  SIGNET_JSON_FIELDS(release, time_ms, runs, rolled_back, deployed, pinned, pinned_actors)
 };
 
 struct log_lines {

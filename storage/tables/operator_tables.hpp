@@ -53,6 +53,12 @@ struct subjects {
   using key = id_key<permalink>;
   using value = subject_row;
 };
+/// The releases that a rollback has left or passed over, until they run again. Written by botOrdered.
+struct rolled_back_releases {
+  static constexpr stored_table ref{92, "rolled_back_releases", table_scope::replicated, table_data::metadata};
+  using key = bot_number_key;
+  using value = empty_value;
+};
 
 } // namespace table
 } // namespace signet::storage

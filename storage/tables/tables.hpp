@@ -368,7 +368,8 @@ using every = table_list<
   mailboxes, actor_rows, rows_about, bot_settings, holders, readers, reader_changes, files, objects, carriers, attachments,
   copies, originals, tombstones, released, invocations, begun_turns, accounts, mentions, purges, file_objects,
   file_keys, invocation_states, invocation_order, push_subscriptions, terms_of_letters, letter_counts,
-  pending_erasures, failed_invocations, gateway_leases, gateway_rows, bot_grants, actor_edits, subjects>;
+  pending_erasures, failed_invocations, gateway_leases, gateway_rows, bot_grants, actor_edits, subjects,
+  rolled_back_releases>;
 
 } // namespace table
 

@@ -66,11 +66,13 @@ void forget_program(write_txn& txn, const digest& program, std::uint64_t size_by
   erase<table::programs>(txn, {program});
 }
 
-void forget_old_releases(write_txn& txn, const permalink& bot) {
+/// From feature level 5 on, `replaced` stays, so that a rollback can return to it.
+void forget_old_releases(write_txn& txn, const permalink& bot, log_index replaced) {
   const auto all = read_releases(txn, bot);
+  const auto kept = find_level(txn) >= level_of_operators ? replaced : log_index{};
   const auto pins = all.size() > bot_releases_kept ? read_pins(txn, bot) : std::map<log_index, std::vector<permalink>>{};
   for (std::size_t i = 0, forgotten = 0; i + bot_releases_kept < all.size() && forgotten < bot_releases_forgotten_max; ++i)
-    if (!pins.contains(all[i].index)) {
+    if (!pins.contains(all[i].index) && all[i].index != kept) {
       forget_release(txn, bot, all[i].index);
       ++forgotten;
     }
@@ -178,17 +180,18 @@ log_index write_deployment(write_txn& txn, log_index index, wall_ms now, const b
     put<table::bot_charters>(txn, {what.bot}, charter);
   }
   row.name = what.name;
-  row.release = index;
+  const auto replaced = std::exchange(row.release, index);
   put<table::bots>(txn, {what.bot}, row);
   put<table::bot_releases>(txn, {what.bot, value(index)}, {what.program, now, what.signer, what.manifest});
   if (what.step != 0)
-    forget_old_releases(txn, what.bot);
+    forget_old_releases(txn, what.bot, replaced);
   return index;
 }
 
 void forget_release(write_txn& txn, const permalink& bot, log_index release) {
   const auto program = get<table::bot_releases>(txn, {bot, value(release)}).value_or(release_row{}).program;
   erase<table::bot_releases>(txn, {bot, value(release)});
+  erase<table::rolled_back_releases>(txn, {bot, value(release)});
   bool runs_elsewhere = false;  // or in a newer release
   scan<table::bot_releases>(txn, {}, [&](const bot_number_key&, const release_row& row) {
     runs_elsewhere = row.program == program;
@@ -503,6 +506,10 @@ ec obey_order(write_txn& txn, log_index index, const bot_order_given& order) {
           return may;
         charter.steps = order.step;
       }
+      erase<table::rolled_back_releases>(txn, {order.bot, order.number});
+      for (const auto& each : read_releases(txn, order.bot))
+        if (order.number < value(each.index) && each.index <= bot->release && find_level(txn) >= level_of_operators)
+          put<table::rolled_back_releases>(txn, {order.bot, value(each.index)}, {});
       bot->release = log_index{order.number};
       break;
     }

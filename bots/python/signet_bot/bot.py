@@ -104,6 +104,7 @@ class Bot(Kind):
 
     def describe(self) -> Json:
         of_kinds = [f"{name}/{query}" for name, kind in self._kinds.items() for query in kind._handlers.queries]
+        versions = {name: kind._handlers.declared.state_format.version for name, kind in self._kinds.items()}
         derived = {
             "wants_presence": bool(self._handlers.events.keys() & {"online", "offline"}),
             "actors": list(self._kinds),
@@ -117,6 +118,7 @@ class Bot(Kind):
                 for name, kind in self._kinds.items()
                 for each, clients in kind._clients.named.items()
             },
+            "state_versions": {name: version for name, version in versions.items() if version > 1},
         }
         return {**self.manifest, **{name: value for name, value in derived.items() if value}}
 

@@ -385,6 +385,10 @@ struct program_manifest {
   std::vector<std::string> open_to_clients{};  ///< KIND/TYPE or KIND/QUERY that every client may use
   /// KIND/TYPE or KIND/QUERY, and the names of the clients that may use it. Nodes before feature level 5 refuse them.
   std::map<std::string, std::vector<std::string>> open_to_named_clients{};
+  std::map<std::string, std::uint32_t> state_versions{};  ///< of the kinds whose JSON states have one above 1
+  std::uint32_t state_version_of(const std::string& kind) const {
+    return state_versions.contains(kind) ? state_versions.at(kind) : 1;
+  }
   bool operator==(const program_manifest&) const = default;
 };
 

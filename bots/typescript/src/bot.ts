@@ -70,6 +70,9 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
     const clientEntries = [...this.#kinds].flatMap(([name, kind]) =>
       kind.clientEntries.map(([entry, names]): ClientEntry => [`${name}/${entry}`, names])
     )
+    const versions = [...this.#kinds]
+      .map(([name, kind]): [string, number] => [name, kind.stateFormat.version])
+      .filter(([, version]) => version > 1)
     const options = this.#options
     return {
       name: this.name,
@@ -85,6 +88,7 @@ export class Bot<State = unknown> extends Kind<State> implements Program {
       last_word: hasDeadLetterHandler || this.#kinds.size > 0,
       actors: [...this.#kinds.keys()],
       ...describeClients(clientEntries),
+      ...(versions.length > 0 && { state_versions: Object.fromEntries(versions) }),
       queries: queries.length + ofKinds.length > 0 ? [...queries, ...ofKinds] : undefined
     }
   }

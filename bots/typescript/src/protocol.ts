@@ -285,6 +285,7 @@ export interface Manifest {
   queries?: string[]
   open_to_clients?: string[]
   open_to_named_clients?: Record<string, readonly string[]>
+  state_versions?: Record<string, number>
 }
 
 /** The other end of the mail, as BOT/KIND/KEY. */

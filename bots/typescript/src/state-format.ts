@@ -15,24 +15,24 @@ export function splitVersion(stored: unknown): [state: unknown, version: unknown
 }
 
 export class StateFormat {
-  readonly #version: number
+  readonly version: number
   readonly #migrate: StateOptions['migrate']
 
   constructor({ version = 1, migrate }: StateOptions) {
     if (!Number.isInteger(version) || version < 1) throw new BotError('the version of a kind is an integer from 1 on')
     if (version > 1 !== (typeof migrate === 'function'))
       throw new BotError('a kind with a version above 1 needs migrate(state, version), and no other kind does')
-    this.#version = version
+    this.version = version
     this.#migrate = migrate
   }
 
   /** Returns JSON. */
   load(stored: unknown): string {
     const [state = null, version] = splitVersion(stored)
-    if (state === null || version === this.#version) return JSON.stringify(state)
-    if (!this.#migrate || typeof version !== 'number' || version > this.#version)
+    if (state === null || version === this.version) return JSON.stringify(state)
+    if (!this.#migrate || typeof version !== 'number' || version > this.version)
       throw new BotError(
-        `the state has version ${JSON.stringify(version)}, and this release reads up to version ${this.#version}; ` +
+        `the state has version ${JSON.stringify(version)}, and this release reads up to version ${this.version}; ` +
           'deploy a newer release, or replace the state with signet actor set'
       )
     const migrated = this.#migrate(structuredClone(state) as never, version)
@@ -42,6 +42,6 @@ export class StateFormat {
 
   /** Takes and returns JSON. */
   store(state: string): string {
-    return state === 'null' || this.#version === 1 ? state : `{"$version":${this.#version},"$state":${state}}`
+    return state === 'null' || this.version === 1 ? state : `{"$version":${this.version},"$state":${state}}`
   }
 }

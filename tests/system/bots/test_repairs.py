@@ -139,6 +139,15 @@ class Repairs(Repairing):
             text += part["text"]
         self.assertEqual([json.loads(line)["state"]["total"] for line in text.splitlines()], [1] * 12)
 
+    def test_a_rollback_returns_to_the_good_release_however_many_fixes_have_failed(self):
+        (good,) = self.order("bot", "releases", "till")[0]
+        for factor in range(2, 8):
+            self.order("bot", "deploy", release_of_till(self.here, factor=factor))
+            self.assertEqual(self.order("bot", "rollback", "till")[0]["release"], good["release"])
+        self.assertEqual(self.add("1", 1), 1)
+        marks = [each["rolled_back"] for each in self.order("bot", "releases", "till")[0]]
+        self.assertEqual(marks, [False] + [True] * 5)
+
     def test_an_older_state_is_migrated_and_a_newer_one_is_not_misread(self):
         self.add("1", 3)
         form = '{"version": 2, "migrate": lambda state, version: {"total": 100 * version * state["total"]}}'
@@ -146,7 +155,9 @@ class Repairs(Repairing):
         self.assertEqual([self.add("1", 1), self.add("1", 1)], [301, 302])
         self.assertEqual(self.exported()["1"]["state"], {"$version": 2, "$state": {"total": 302}})
         self.assertIn("has a version", self.set("1", {"total": 3}, check=False).stderr)
-        self.order("bot", "rollback", "till")
+        self.assertIn("has a version", self.set("new", {"total": 3}, check=False).stderr)
+        self.assertIn("up to version 2", self.set("new", {"$version": 3, "$state": {}}, check=False).stderr)
+        self.assertIn("states of version 2", self.try_order("bot", "rollback", "till").stderr)
         self.assertIn("version 2", self.actor("call", "1", "Check", check=False).stderr)
         self.set("1", {"$version": 1, "$state": {"total": 3}})
         self.assertEqual(self.add("1", 1), 4)

@@ -119,12 +119,14 @@ struct sample {
     if (!world.apply(tree_head_entry(sealer.head(*world.env))).all_good())
       throw std::runtime_error("the tree head is refused");
   }
-  void deploy(const person& bot, const signing_key& by) {
+  bot_deployment deploy(const person& bot, const signing_key& by, std::uint64_t step = 0) {
     const bytes program(300, 7);
     const program_part part{hash(label::program, program), program.size(), 0, program};
     world.apply(program_stored_entry(part));
-    world.apply(bot_deployed_entry(vouched_for(testing::deployment_of(bot.version, "echo", R"({"wants_presence":true})"), part.program,
-                                               world.cluster, by)));
+    const auto out = vouched_for(testing::deployment_of(bot.version, "echo", R"({"wants_presence":true})"), part.program,
+                                 world.cluster, by, step);
+    world.apply(bot_deployed_entry(out));
+    return out;
   }
   /// Rows of what lets contents go.
   void let_go(testing::person& alice, const testing::person& bob, testing::person& bot) {
@@ -211,6 +213,10 @@ struct sample {
     world.apply(watch_granted_entry(grant));
     world.apply(bot_committed_entry(bot.id(), find_bot(world.txn(), bot.id())->epoch, {&letter, 1}, {}));
     world.apply(retention_entry({.what = kind::person, .node = "a", .who = guest.id()}));  // it waits for the open invocation
+    const auto first = find_bot(world.txn(), bot.id())->release;
+    const auto steps = read_charter(world.txn(), bot.id()).steps;
+    const auto second = deploy(bot, alice.sign, steps + 1);
+    world.apply(bot_ordered_entry(testing::back_to(first, second, world.cluster, alice.sign, steps + 2)));
   }
 
   /// Rows of records that are pruned, and still lie in the log.

@@ -82,7 +82,8 @@ void show_releases(const std::vector<admin::bots::release_entry>& releases) {
     const auto program = harmless(each.deployed.program.value_or(""));
     std::cout << (each.runs ? paint(colour::green, "* ") : "  ") << each.release << "  "
               << utc_text(each.time_ms) << "  " << version_of(each.deployed) << "  "
-              << (program.empty() ? "built in" : "program " + program.substr(0, 16)) << "\n";
+              << (program.empty() ? "built in" : "program " + program.substr(0, 16))
+              << (each.rolled_back ? "  rolled back" : "") << "\n";
     const auto actors = each.pinned_actors;
     if (!actors.empty())
       std::cout << "    pinned invocations: " << each.pinned << "\n";

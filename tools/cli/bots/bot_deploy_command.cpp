@@ -110,13 +110,13 @@ int report_unchanged(error why, const bot_flags& flags, common_flags common) {
   return report(why, common);
 }
 
-/// The newest release before `current` that is not among the `skipped`. 0 if there is none.
+/// The newest release before `current` that is neither rolled back nor among the `skipped`. 0 if there is none.
 result<std::uint64_t> find_earlier_release(const bot_flags& flags, std::uint64_t current,
                                            const std::set<std::uint64_t>& skipped) {
   return ask(flags, admin::bots::releases).transform([&](const auto& releases) {
     std::uint64_t newest = 0;
     for (const auto& each : releases)
-      if (each.release < current && !skipped.contains(each.release))
+      if (each.release < current && !each.rolled_back && !skipped.contains(each.release))
         newest = std::max(newest, each.release);
     return newest;
   });
@@ -159,7 +159,8 @@ result<node_answer<admin::bots::applied>> roll_back(const bot_flags& flags, cons
     if (!target)
       return std::unexpected(target.error());
     if (*target == 0 && skipped.empty())
-      return fail(ec::not_found, "this is the first release of the bot; there is none before it");
+      return fail(ec::not_found,
+                  "an earlier release that was not rolled back itself; see: signet bot releases " + flags.bot);
     if (*target == 0)
       return fail_explained(ec::unavailable, "none of the earlier releases of " + flags.bot + " loads");
     if (const auto safe = check_reopens_nothing(flags, shown->release, *target); !safe)
@@ -184,6 +185,15 @@ std::optional<move_outcome> move_after_rollback(const bot_flags& flags, std::uin
   report_refused_moves(outcome);
   outcome.release = target;
   return outcome;
+}
+
+void warn_of_newer_states(const bot_flags& flags, std::uint64_t left, const bots::program_manifest& now) {
+  const auto before = find_manifest(flags, left).value_or(bots::program_manifest{});
+  for (const auto& [kind, version] : before.state_versions)
+    if (now.state_version_of(kind) < version)
+      std::cerr << "signet: warning: this release cannot read the states of version " << version << " that the kind "
+                << harmless(kind) << " may have stored, so those actors will fail. Deploy a release with that version, "
+                << "or repair them with signet actor set\n";
 }
 
 void print_pins_after_deployment(const bot_flags& flags) {
@@ -301,6 +311,9 @@ int of_bots::rollback(bot_flags flags, const common_flags& common) {
   warn_if_unchecked(*said);
   warn_of_missing_kinds(flags, *said);
   const auto release = said->release.value_or(0);
+  const auto manifest = find_manifest(flags, release);
+  if (manifest)
+    warn_of_newer_states(flags, left, *manifest);
   const auto moved = flags.moves ? move_after_rollback(flags, left, release) : std::nullopt;
   const auto pins = find_other_pins(flags);
   const auto staying = pins.value_or(std::vector<admin::bots::release_entry>{});
@@ -308,7 +321,7 @@ int of_bots::rollback(bot_flags flags, const common_flags& common) {
     print(json_of_rollback(*said, moved, staying));
   } else {
     std::cout << flags.bot << " runs release " << release << " again\n";
-    if (const auto manifest = find_manifest(flags, release))
+    if (manifest)
       print_client_access(flags, *manifest);
     if (moved)
       print_moved(*moved);
