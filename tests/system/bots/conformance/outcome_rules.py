@@ -7,7 +7,6 @@ from tests.system.bots.conformance.scenario import (
     COULD_NOT,
     FORCE,
     HOUR_MS,
-    LATE,
     LONG_SLEEP,
     RELEASE,
     SAY,
@@ -131,21 +130,22 @@ class FailedCalleeRules(Scenario):
         self.env.drop(self.letter("bug", self.a))
         self.gets("failed: " + COULD_NOT)
 
-    def fails_until_the_deadline(self, *script: object) -> int:
-        self.says(["try", self.a, script, {**BRIEF, "within_ms": 1_500}], SAY)
+    def fails_until_the_caller_moves_on(self, *script: object) -> int:
+        self.says(["tell", self.b, [["first", [["call", self.a, script, BRIEF], ["signal", "text"]]], SEND]])
         letter: int = self.letter("bug", self.a)
-        self.gets(LATE)
+        self.says(["tell", self.b, 7])
+        self.gets("1:7")
         self.env.deploy("2")
         return letter
 
     def test_a_call_whose_caller_has_moved_on_runs_again_only_by_force(self) -> None:
-        letter = self.fails_until_the_deadline(BUG, ["send", "run"])
+        letter = self.fails_until_the_caller_moves_on(BUG, ["send", "run"])
         self.is_refused("its caller has moved on", self.env.retry, letter)
         self.env.retry(letter, FORCE)
         self.gets("run")
 
     def test_cancelling_the_dead_letter_of_a_callee_lets_it_compensate(self) -> None:
-        letter = self.fails_until_the_deadline(["undo", [["send", "undone"]]], PAUSE, BUG, ["send", "unreached"])
+        letter = self.fails_until_the_caller_moves_on(["undo", [["send", "undone"]]], PAUSE, BUG, ["send", "unreached"])
         self.env.cancel_letter(letter)
         self.gets("undone")
         self.has_no_letters()
