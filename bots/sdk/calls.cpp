@@ -19,13 +19,14 @@ actor_mail mail_to(const context::parts& from, std::string_view kind, const type
   need_no_step();
   const auto end = kind.find('/');
   const auto bot = end == std::string_view::npos ? "" : kind.substr(0, end);
+  const auto about = what.about.is_zero() || from.request.actor.empty() ? from.person() : what.about;
   return {.bot = std::string{bot == from.declared.whole->manifest.name ? "" : bot},
           .actor = std::string{kind.substr(end + 1)} + "/" + key.encoded(),
-          .about = from.person(),
+          .about = about,
           .type = what.type,
           .body = what.body,
           .personal = what.personal,
-          .reply_to = what.personal ? origin_of(from) : link{}};
+          .reply_to = what.personal && about == from.person() ? origin_of(from) : link{}};
 }
 
 actor_mail cancellation_to(const actor_mail& sent, std::uint64_t call) {

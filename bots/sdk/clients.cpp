@@ -28,7 +28,8 @@ std::string context::parameter(std::string_view name) const {
   return {};
 }
 
-void context::publish(std::string_view topic, std::string_view body, bool retain) {
+void context::publish(std::string_view topic, std::string_view body, bool retain,
+                      std::optional<milliseconds> expires_in) {
   const auto is_forbidden = [](unsigned char c) { return c == '+' || c == '#' || c < ' '; };
   if (topic.empty() || topic.starts_with('$') || std::ranges::any_of(topic, is_forbidden))
     throw error{"c.publish needs a topic without +, # and control characters that does not begin with $"};
@@ -38,7 +39,10 @@ void context::publish(std::string_view topic, std::string_view body, bool retain
   if (!account)
     throw error{
         "c.publish needs the permalink of a gateway account in the setting topics; signet gateway list shows it"};
-  const auto head = nlohmann::json{{"topic", topic}, {"retain", retain}}.dump() + "\n";
+  nlohmann::json fields{{"topic", topic}, {"retain", retain}};
+  if (expires_in)
+    fields["expires_ms"] = (now() + std::max(*expires_in, milliseconds{})).time_since_epoch().count();
+  const auto head = fields.dump() + "\n";
   send({*account, "signet.publish", {}, to_bytes(as_bytes(head + std::string{body})), {}, {}});
 }
 

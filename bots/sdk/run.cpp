@@ -74,6 +74,11 @@ void run_dead_letter_handler(const context::parts& parts, context& c) {
     c.refuse("This actor is not open to your bot.");
 }
 
+bool is_routed(const actor_mail& mail) {
+  const auto hook = mail.headers.find("signet-hook");
+  return hook != mail.headers.end() && hook->second == "route";
+}
+
 void dispatch(const program::parts& program, const actor_mail& mail, context& c) {
   if (is_unauthorized(program, &mail)) {
     c.attempts(1);
@@ -84,9 +89,12 @@ void dispatch(const program::parts& program, const actor_mail& mail, context& c)
     c.refuse("There was no answer in time.");
   if (is_call && mail.type.empty())
     c.refuse("The call was erased.");
-  if (const auto own = program.messages.find(mail.type); own != program.messages.end())
+  const auto own = program.messages.find(mail.type);
+  if (own == program.messages.end() && is_routed(mail)) // its publisher would not hear a refusal
+    c.attempts(1);
+  if (own != program.messages.end())
     call(own->second, c);
-  else if (is_call)
+  else if (is_call && !is_routed(mail))
     c.refuse("This actor has no handler for the type " + mail.type + ", and nothing waits for it.");
   else if (!mail.type.empty())
     throw error{"actors of the kind " + program.manifest.name + " have no handler for " + mail.type};
@@ -225,7 +233,10 @@ turn_result keep_dead_letter_effects(context::parts& parts, bool failed) {
   result.seals.clear();
   const auto* mail = std::get_if<actor_mail>(&parts.cause());
   const bool was_called = parts.course.answered || parts.answer(mail_kind::refusal, "This could not be done.");
-  result.rule = {.pause = was_called || is_unauthorized(parts.declared, mail) ? false : parts.declared.pause};
+  const bool keeps_order = mail != nullptr && is_routed(*mail) && parts.declared.pause == true &&
+                           parts.declared.messages.contains(mail->type);
+  const bool goes_on = (was_called && !keeps_order) || is_unauthorized(parts.declared, mail);
+  result.rule = {.pause = goes_on ? false : parts.declared.pause};
   return std::move(result);
 }
 

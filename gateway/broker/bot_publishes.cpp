@@ -9,10 +9,11 @@ namespace {
 struct bot_publish_fields {
   std::string topic{};
   bool retain = false;
-  SIGNET_JSON_FIELDS(topic, retain)
+  std::uint64_t expires_ms = 0; ///< 0: never
+  SIGNET_JSON_FIELDS(topic, retain, expires_ms)
 };
 
-mqtt::publish packet_of_bot(std::string_view body) {
+local_message_ptr message_of_bot(std::string_view body) {
   const auto head = body.substr(0, body.find('\n'));
   auto fields = read_json<bot_publish_fields>(parse_json(head));
   mqtt::publish out;
@@ -20,7 +21,7 @@ mqtt::publish packet_of_bot(std::string_view body) {
   out.retain = fields.retain;
   out.topic = std::move(fields.topic);
   out.payload = to_bytes(as_bytes(body.substr(std::min(body.size(), head.size() + 1))));
-  return out;
+  return std::make_shared<const local_message>(local_message{std::move(out), wall_ms{fields.expires_ms}});
 }
 
 } // namespace
@@ -54,7 +55,7 @@ void bot_publishes::advance() {
 
 void bot_publishes::publish(const received& what) {
   constexpr std::size_t topic_bytes_max = 4'096, topic_depth_max = 200;
-  const auto message = make_local_message(packet_of_bot(what.message.body), context_.wall());
+  const auto message = message_of_bot(what.message.body);
   const auto& topic = message->packet.topic;
   const bool is_valid =
       mqtt::is_topic_name(topic) && topic.size() <= topic_bytes_max && mqtt::depth(topic) <= topic_depth_max;
@@ -68,6 +69,8 @@ void bot_publishes::publish(const received& what) {
         *message, {ec::not_authorized, what.from + " was not a publisher; its publishes wait for: " + remedy});
     return inbox_.decline(reader(), what.id);
   }
+  if (message->has_expired(context_.wall()))
+    return finish(what.id);
   is_publishing_ = true;
   const auto on_outcome = [this, id = what.id, message](const status& outcome) {
     is_publishing_ = false;

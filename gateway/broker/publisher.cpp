@@ -21,10 +21,11 @@ mqtt_session* choose_member(subscriber_index::subscribers& of) {
 /// Nobody waits for its answer, so the actor treats it as the event of a hook.
 result<std::optional<submission>> request_to_actor(const permalink& bot, topic_route route,
                                                    const mqtt::publish& packet) {
-  const actor_request request{{.actor = std::move(route.actor),
-                               .type = std::move(route.type),
-                               .headers = {{"topic", packet.topic}, {std::string{hook_header}, "true"}}},
-                              std::string{as_text(packet.payload)}};
+  const actor_request request{
+      {.actor = std::move(route.actor),
+       .type = std::move(route.type),
+       .headers = {{"topic", packet.topic}, {std::string{hook_header}, std::string{hook_of_route}}}},
+      std::string{as_text(packet.payload)}};
   return check_actor_request(request).transform([&] {
     auto out = submission_of(bot, request);
     out.routed_kind = request.actor.substr(0, request.actor.find('/'));

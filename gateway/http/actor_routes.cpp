@@ -34,6 +34,8 @@ status add_idempotency_key(const exchange& at, actor_call& to) {
     if (to.request.subject)
       fingerprint = keyed_hash(account, "request of a subject", {as_text(fingerprint.view()), *to.request.subject});
     to.key = idempotency_key(account, key, fingerprint);
+    to.request.key =
+        to_hex(keyed_hash(account, "key of a request", {as_text(fingerprint.view()), key}).view().first(16));
   });
 }
 

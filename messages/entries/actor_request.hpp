@@ -13,8 +13,8 @@ inline constexpr std::string_view actor_request_type = "signet.request",
                                   actor_request_content_type = "application/vnd.signet.request";
 /// The types of a response that is not an answer. Both have the body {"sentence": TEXT}.
 inline constexpr std::string_view refusal_type = "Refusal", failure_type = "signet.failure";
-/// The header that marks a request as the event of a webhook.
-inline constexpr std::string_view hook_header = "signet-hook";
+/// The header that marks a request as the event of a webhook or, with the second value, as a routed publish.
+inline constexpr std::string_view hook_header = "signet-hook", hook_of_route = "route";
 /// In which a hook passes on the query of its URL, and the method if that is GET.
 inline constexpr std::string_view query_header = "signet-query", method_header = "signet-method";
 /// In which mail names the file that holds the body of its request. That is the file of the request's message.
@@ -36,7 +36,10 @@ struct actor_request_fields {
   std::optional<std::string> cancel{};  ///< the link of the sender's earlier request to `actor`; it replaces `type`
   std::optional<std::string> subject{}; ///< its name; from feature level 5 on
   std::optional<std::string> tracestate{};
-  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm, cancel, subject, tracestate)
+  /// Names the request in place of its link, so that one which is sent again after a restore gives its steps the same
+  /// keys.
+  std::optional<std::string> key{};
+  SIGNET_JSON_FIELDS(actor, type, callback, headers, traceparent, confirm, cancel, subject, tracestate, key)
 };
 struct actor_request : actor_request_fields {
   std::string body{};

@@ -95,8 +95,11 @@ std::optional<bots::outgoing> reply_to_client(scheduler_context& context, const 
   const auto reply_to = std::get<bots::message_arrived>(context.reads.content_of(client, request, false).what).link;
   if (!is_refusal)
     return message_to_client(to, answer.type, answer.body, reply_to);
-  // The sender of a webhook has been told by now that its event was accepted.
-  if (!is_failure && value(context.now.wall) >= value(context.reads.arrival_of(request)) + late_refusal_ms)
+  // The publisher on a route, and by now the sender of a webhook, has been told that its event was accepted.
+  if ((answer.call & (hook_bit | confirm_bit)) == hook_bit)
+    context.orders.emplace_back(tell_of_bot{"request_refused", answer.actor,
+                                            "a routed publish was refused; see: signet trace " + reply_to.hex()});
+  else if (!is_failure && value(context.now.wall) >= value(context.reads.arrival_of(request)) + late_refusal_ms)
     context.orders.emplace_back(tell_of_bot{
         "request_refused", answer.actor,
         "a request was refused after a delay, so its sender may not know; see: signet trace " + reply_to.hex()});

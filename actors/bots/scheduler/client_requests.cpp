@@ -42,7 +42,7 @@ bool is_actor_request(const bots::message_arrived& message) {
 class client_turn {
 public:
   client_turn(scheduler_context& context, conversation_queue& queue, turn_in_progress& what)
-      : context_{context}, queue_{queue}, content_{what.inputs->content}, turn_{what.turn} {}
+      : context_{context}, queue_{queue}, what_{what}, content_{what.inputs->content}, turn_{what.turn} {}
 
   void forward(const bots::message_arrived& message) {
     const auto request = parse_actor_request(message.body);
@@ -50,6 +50,9 @@ public:
       return cancel(request->actor, link::parse(*request->cancel).value());
     const auto actor = request.and_then(
         [&](const actor_request& parsed) { return take_subject(parsed).and_then([&] { return find_actor(parsed); }); });
+    const bool is_hook = request && request->headers.contains(std::string{hook_header}) && has_outcomes();
+    if (!actor && is_hook && actor.error().code != ec::banned)
+      return set_aside(actor.error().context);
     if (!actor) {
       const auto& why = actor.error();
       context_.orders.emplace_back(
@@ -59,7 +62,7 @@ public:
           refusal_to_client(person_, is_refusal ? refusal_type : failure_type, why.context, message.link));
       return end(turn_span::role::request);
     }
-    const bool is_hook = request->headers.contains(std::string{hook_header}) && has_outcomes();
+    key_ = request->key;
     const auto bits = client_call_bit | (request->confirm ? confirm_bit : 0) | (is_hook ? hook_bit : 0);
     mail_head head{mail_head::kind::call, bits | value(message.position), bots::no_deadline, person_};
     // It has no reply_to, so that a client cannot take another message of the actor for the response.
@@ -122,6 +125,16 @@ public:
 private:
   bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
 
+  /// A deployment can close a type after the gateway has acknowledged the request, whose sender reads no refusal.
+  void set_aside(const std::string& why) {
+    turn_.span.value().what = turn_span::role::request;
+    turn_.seed = seed_without_handler;
+    turn_.marks = {};
+    turn_.outside.clear();
+    queue_.reject_turn(std::move(what_), why + "; deploy a release that takes this event, then retry this letter",
+                       letter_kind::turn);
+  }
+
   /// banned: the subject is erased. The mark then deletes the request, and the refusal goes to the client itself.
   status take_subject(const actor_request& request) {
     if (!request.subject)
@@ -165,16 +178,21 @@ private:
   }
 
   void send(const std::string& actor, const mail_head& head, mail_content content) {
-    content.id = extend_path(path_of(context_.standing.id, turn_, content_.what, {}), actor);
+    const auto& bot = context_.standing.id;
+    content.id = extend_path(key_ ? path_of(bot, turn_, bots::actor_mail{.id = "request " + *key_}, {})
+                                  : path_of(bot, turn_, content_.what, {}),
+                             actor);
     content.trace = turn_.trace_of_children();
-    turn_.mail.push_back({context_.standing.id, actor, head, encode_mail(content)});
+    turn_.mail.push_back({bot, actor, head, encode_mail(content)});
   }
 
   scheduler_context& context_;
   conversation_queue& queue_;
+  turn_in_progress& what_;
   const cause_content& content_;
   bot_turn& turn_;
-  permalink person_ = turn_.user; // or its subject
+  std::optional<std::string> key_; // of the request
+  permalink person_ = turn_.user;  // or its subject
   std::vector<bots::outgoing> messages_;
 };
 

@@ -7,6 +7,7 @@
 #include "actors/bots/scheduler/recurring_timers.hpp"
 #include "actors/bots/scheduler/signals.hpp"
 #include "actors/bots/scheduler/turn_inputs.hpp"
+#include "actors/bots/scheduler/turn_judge.hpp"
 #include "actors/bots/scheduler/turn_spans.hpp"
 #include "messages/entries/actor_request.hpp"
 #include "messages/entries/subjects.hpp"
@@ -402,11 +403,11 @@ void conversation_queue::fail_turn(turn_in_progress what, std::string_view error
   end_turn(std::move(turn), {}, std::move(what.checkpoints));
 }
 
-void conversation_queue::reject_turn(turn_in_progress what, std::string_view error) {
+void conversation_queue::reject_turn(turn_in_progress what, std::string_view error, letter_kind kind) {
   auto& turn = what.turn;
   turn.what = bot_turn::outcome::set_aside;
-  add_letter(context_, letter_kind::report, person_behind(conversations_.at(turn.user), *what.inputs, turn), turn);
-  turn.error = error;
+  add_letter(context_, kind, person_behind(conversations_.at(turn.user), *what.inputs, turn), turn);
+  turn.error = clean(error, bot_error_bytes_max);
   ++context_.counts.failures;
   context_.orders.emplace_back(tell_of_bot{
       "dead_letter", name_as_actor(conversations_.at(turn.user).party.actor, turn.user), turn.error, {}, turn.attempt});

@@ -84,7 +84,7 @@ public:
   void fail_turn(turn_in_progress what, std::string_view error, std::string_view trace = {},
                  const bots::failure_rule& rule = {});
   /// Makes a dead letter of a cause for which no handler can run. The conversation continues.
-  void reject_turn(turn_in_progress what, std::string_view error);
+  void reject_turn(turn_in_progress what, std::string_view error, letter_kind kind = letter_kind::report);
 
   // Writing turns.
   const std::deque<ended_turn>& ended() const { return unwritten_.all(); }

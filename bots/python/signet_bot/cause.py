@@ -17,6 +17,7 @@ class Cause:
         self.actor: Any = request.get("actor")
         self.user: Any = (self.mail or {}).get("about") if self.actor or "query" in request else request["user"]
         self.is_call = bool(self.mail) and self.mail["kind"] == "call"
+        self.is_routed = (self.mail or {}).get("headers", {}).get("signet-hook") == "route"
         self.body_file: str = (self.mail or {}).get("headers", {}).get("signet-body-file", "")
 
     def take_message(self, request: Json) -> None:

@@ -180,9 +180,10 @@ class Context:
         """One message, stored once, into the inboxes of all: a text, or with a `type` any JSON value."""
         messages.send_to_many(self._execution, people, what, type)
 
-    def publish(self, topic: str, body: str | bytes, retain: bool = False) -> None:
+    def publish(self, topic: str, body: str | bytes, retain: bool = False, expires_in_ms: float | None = None) -> None:
         """Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`."""
-        messages.publish(self._execution, topic, body, retain)
+        expiry = {} if expires_in_ms is None else {"expires_ms": self.now_ms + max(0, _milliseconds(expires_in_ms))}
+        messages.publish(self._execution, topic, body, {"retain": bool(retain), **expiry})
 
     def send_version(self, to: str, after: Json, text: str | bytes, **more: Any) -> Json:
         """Sends the version that follows `after`. Several people may receive the same one."""
@@ -224,34 +225,55 @@ class Context:
     # --- mail to actors
 
     def tell(
-        self, kind: str, key: Any, what: Any, type: str = "text", personal: bool = True, after: float | None = None
+        self,
+        kind: str,
+        key: Any,
+        what: Any,
+        type: str = "text",
+        personal: bool = True,
+        after: float | None = None,
+        about: str | None = None,
     ) -> None:
         """Sends a text, or with a `type` any JSON value, to an actor of this bot or of "BOT/KIND", at once or `after` a delay.
 
         Mail that is not `personal`, and the answer to it, is delivered even if its person is erased meanwhile.
+        That person is `c.user`, unless an actor names the one whom it is `about`.
         """
-        mail = self._make_mail(kind, key, what, type, personal)
+        mail = self._make_mail(kind, key, what, type, personal, about)
         if after is not None:
             mail["due_ms"] = self.now_ms + max(0, _milliseconds(after))
         self._execution.turn.outputs.post([mail])
 
     def call(
-        self, kind: str, key: Any, what: Any, type: str = "text", within_ms: float = 24 * HOUR_MS, personal: bool = True
+        self,
+        kind: str,
+        key: Any,
+        what: Any,
+        type: str = "text",
+        within_ms: float = 24 * HOUR_MS,
+        personal: bool = True,
+        about: str | None = None,
     ) -> Call:
         """The same in an `async def`: `await` ends the turn, and gives what the actor replies, or raises CallFailed."""
-        mail = self._make_mail(kind, key, what, type, personal)
+        mail = self._make_mail(kind, key, what, type, personal, about)
         mail["kind"] = "call"
         return ActorCall(self._execution, mail, max(1, _milliseconds(within_ms)))
 
     def tell_many(
-        self, kind: str, keys: Iterable[Any] | Table, what: Any, type: str = "text", personal: bool = True
+        self,
+        kind: str,
+        keys: Iterable[Any] | Table,
+        what: Any,
+        type: str = "text",
+        personal: bool = True,
+        about: str | None = None,
     ) -> Wait:
         """`await` tells each actor in a list, or one for each key of a table, over as many turns as that takes."""
-        return Tells(self._execution, kind, keys, messages.mail_content(self._execution, what, type, personal))
+        return Tells(self._execution, kind, keys, messages.mail_content(self._execution, what, type, personal, about))
 
-    def _make_mail(self, kind: str, key: Any, what: Any, type: str, personal: bool) -> Json:
+    def _make_mail(self, kind: str, key: Any, what: Any, type: str, personal: bool, about: str | None) -> Json:
         address = messages.mail_address(self._execution, kind, key)
-        return address | messages.mail_content(self._execution, what, type, personal)
+        return address | messages.mail_content(self._execution, what, type, personal, about)
 
     # --- waits
 

@@ -44,14 +44,14 @@ def send_to_many(execution: Execution, people: Iterable[str], what: Any, type: s
         execution.turn.outputs.send({"audience": audience, "type": type, **body})
 
 
-def publish(execution: Execution, topic: str, body: str | bytes, retain: bool) -> None:
+def publish(execution: Execution, topic: str, body: str | bytes, fields: Json) -> None:
     if not topic or topic.startswith("$") or "+" in topic or "#" in topic or not topic.isprintable():
         raise Error("c.publish needs a topic without +, # and control characters that does not begin with $")
     if len(topic.encode()) > 4096 or topic.count("/") >= 200:
         raise Error("c.publish needs a topic of at most 4,096 bytes and 200 levels")
     if not isinstance(body, (str, bytes)):
         raise Error("c.publish takes a text or bytes; for JSON, use json.dumps")
-    head = dump_json({"topic": topic, "retain": bool(retain)}).encode() + b"\n"
+    head = dump_json({"topic": topic, **fields}).encode() + b"\n"
     content = write_bytes(head + (body.encode() if isinstance(body, str) else body), "text")
     account = execution.read_setting("topics", "")
     if not re.fullmatch("[0-9a-f]{64}", account):
@@ -67,9 +67,11 @@ def mail_address(execution: Execution, kind: str, key: Any) -> Json:
     return {"bot": "" if bot == execution.declared.bot_name else bot, "actor": f"{kind}/{encode_key(key, True)}"}
 
 
-def mail_content(execution: Execution, what: Any, type: str, personal: bool) -> Json:
+def mail_content(execution: Execution, what: Any, type: str, personal: bool, about: str | None = None) -> Json:
     if type != "text":
         check_value(what, "a tell or a call", False)
         what = dump_json(what)
-    origin = execution.cause.origin() if personal else {"personal": False}
-    return {"about": execution.cause.user or "", "type": type, **write_bytes(what, "text"), **origin}
+    cause = execution.cause
+    person = about if about and cause.actor else cause.user
+    origin = {"personal": False} if not personal else cause.origin() if person == cause.user else {}
+    return {"about": person or "", "type": type, **write_bytes(what, "text"), **origin}

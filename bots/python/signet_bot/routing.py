@@ -105,6 +105,8 @@ class Handlers:
             return _raising(Refused(LATE))
         if route := self.events.get(mail["type"]):
             return route
+        if mail.get("headers", {}).get("signet-hook") == "route":  # its publisher would not hear a refusal
+            return _raising(Error(f"this kind has no handler for {mail['type']}"), attempts=1, pause=False)
         if mail["kind"] == "call":
             return _raising(
                 Refused(f"This actor has no handler for the type {mail['type']}, and nothing waits for it.")

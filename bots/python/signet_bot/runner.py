@@ -157,7 +157,7 @@ class Runner:
             if outside := request.get("outside"):
                 out["outside"] = outside
         elif not invocation.is_within_wait:
-            out = _end_live_turn(invocation, out, rule)
+            out = _end_live_turn(handlers, invocation, out, rule)
         if "error" in out or execution.failure is not None or _asks_node(out):
             out["rule"] = self._retry_policy(handlers, invocation) | rule
         execution.turn.finish()
@@ -205,7 +205,7 @@ def _start(handlers: Handlers, past: list[Json], request: Json) -> Invocation:
     return Invocation(execution, handlers.find_for_dead_letter(first))
 
 
-def _end_live_turn(invocation: Invocation, out: Json, rule: Json) -> Json:
+def _end_live_turn(handlers: Handlers, invocation: Invocation, out: Json, rule: Json) -> Json:
     """What has stopped the turn overrides its result, even if the handler has caught the exception. Changes `rule`."""
     execution = invocation.execution
     turn = execution.turn
@@ -224,7 +224,8 @@ def _end_live_turn(invocation: Invocation, out: Json, rule: Json) -> Json:
         if "error" in out or execution.waits.suspension:  # the caller is refused all the same
             execution.undo_turn()
             out = invocation.result()
-        if execution.has_answered:
+        keeps_order = execution.cause.is_routed and (handlers.rule | invocation.route.rule).get("pause")
+        if execution.has_answered and not keeps_order:
             rule["pause"] = False
     if execution.journal.outside:
         out["outside"] = execution.journal.outside

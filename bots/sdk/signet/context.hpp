@@ -192,7 +192,8 @@ public:
   }
   void send(outgoing message);
   /// Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`.
-  void publish(std::string_view topic, std::string_view body, bool retain = false);
+  void publish(std::string_view topic, std::string_view body, bool retain = false,
+               std::optional<milliseconds> expires_in = {});
   /// One message, stored once, into the inboxes of all these people.
   void send_to_many(std::vector<permalink> people, const parcel& what);
 
@@ -243,6 +244,11 @@ public:
   /// meanwhile.
   static parcel impersonal(parcel what) {
     what.personal = false;
+    return what;
+  }
+  /// In an actor: names the person with whom the mail and its work are erased, if that is not user().
+  static parcel about(const permalink& who, parcel what) {
+    what.about = who;
     return what;
   }
   /// c.tell("day", day, c.make<Book>([&](auto request) { request.setHour(9); }))

@@ -28,6 +28,7 @@ struct parcel {
   std::string type = "text";
   bytes body;
   bool personal = true; ///< see context::impersonal
+  permalink about{};    ///< see context::about
 };
 
 struct wait_failure;

@@ -199,9 +199,11 @@ export class Context<State = unknown> {
   }
 
   /** Publishes to MQTT clients, once, through the gateway account whose permalink is in the setting `topics`. */
-  publish(topic: string, body: Body, options: { retain?: boolean } = {}): void {
-    checkOptions(options, ['retain'], 'c.publish')
-    const message = composePublish(topic, body, options.retain === true)
+  publish(topic: string, body: Body, options: { retain?: boolean; expiresIn?: number } = {}): void {
+    checkOptions(options, ['retain', 'expiresIn'], 'c.publish')
+    const { retain, expiresIn } = options
+    const expiry = expiresIn === undefined ? undefined : this.now + Math.max(0, toMilliseconds(expiresIn))
+    const message = composePublish(topic, body, retain === true, expiry)
     const to = this.config('topics', '')
     if (!/^[0-9a-f]{64}$/.test(to))
       throw new BotError(
@@ -315,7 +317,7 @@ export class Context<State = unknown> {
   tell(kind: string, key: Key, body: Body, options?: TellOptions): void
   tell(kind: string, key: Key, value: unknown, options: TellOptions & { type: string }): void
   tell(kind: string, key: Key, what: unknown, options: TellOptions = {}): void {
-    checkOptions(options, ['type', 'personal', 'after'], 'c.tell')
+    checkOptions(options, ['type', 'personal', 'about', 'after'], 'c.tell')
     const delay = toMilliseconds(options.after ?? 0)
     const { bot, actor } = addressMail(this.#execution, kind, key)
     const due_ms = delay > 0 ? this.now + delay : undefined
@@ -327,7 +329,7 @@ export class Context<State = unknown> {
   call<Reply = string>(kind: string, key: Key, body: Body, options?: CallOptions): Call<Reply>
   call<Reply = string>(kind: string, key: Key, value: unknown, options: CallOptions & { type: string }): Call<Reply>
   call(kind: string, key: Key, what: unknown, options: CallOptions = {}): Call<unknown> {
-    checkOptions(options, ['type', 'personal', 'within'], 'c.call')
+    checkOptions(options, ['type', 'personal', 'about', 'within'], 'c.call')
     const within = Math.max(1, toMilliseconds(options.within ?? DAY))
     const { bot, actor } = addressMail(this.#execution, kind, key)
     const call: Mail = { kind: 'call', bot, actor, ...composeMail(this.#execution, what, options) }
@@ -339,7 +341,7 @@ export class Context<State = unknown> {
   tellMany(kind: string, keys: Keys, body: Body, options?: MailOptions): Promise<void>
   tellMany(kind: string, keys: Keys, value: unknown, options: MailOptions & { type: string }): Promise<void>
   tellMany(kind: string, keys: Keys, what: unknown, options: MailOptions = {}): Promise<void> {
-    checkOptions(options, ['type', 'personal'], 'c.tellMany')
+    checkOptions(options, ['type', 'personal', 'about'], 'c.tellMany')
     return tellMany(this.#execution, kind, keys, composeMail(this.#execution, what, options))
   }
 

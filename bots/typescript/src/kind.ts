@@ -2,6 +2,7 @@ import { isGeneratorFunction } from 'node:util/types'
 import { readClientEntries, type ClientEntry, type OpenToClients } from './clients.js'
 import type { Context, QueryContext } from './context.js'
 import { BotError, placeOfCaller } from './errors.js'
+import { isRouted } from './messages.js'
 import { checkOptions } from './options.js'
 import {
   isCallbackTimer,
@@ -167,18 +168,20 @@ export class Kind<State = unknown> {
     return route ?? (NOTICE_TYPES.includes(type) ? skip : refuseWith(`This bot takes no message of the type ${type}.`))
   }
 
-  #findForMail({ kind, bot, type, deadline_ms = Infinity }: Mail, now: number): Route<State> {
+  #findForMail(mail: Mail, now: number): Route<State> {
+    const { kind, bot, type, deadline_ms = Infinity } = mail
     if (this.#isUnauthorized(bot)) {
       const { handler } = failWith(`bot ${bot} has written to it, and is not in its openTo (open_to) list`)
       return { handler, options: { attempts: 1, pause: false } }
     }
     if (!type) return kind === 'call' ? refuseWith('The call was erased.') : skip
     if (kind === 'call' && deadline_ms <= now) return refuseWith(LATE_SENTENCE)
-    if (kind === 'call')
-      return (
-        this.#routes.get(type) ??
-        refuseWith(`This actor has no handler for the type ${type}, and nothing waits for it.`)
-      )
-    return this.#routes.get(type) ?? failWith(`this kind has no handler for ${type}`)
+    const route = this.#routes.get(type)
+    if (route) return route
+    const failure = failWith(`this kind has no handler for ${type}`)
+    // The publisher on a route would not hear a refusal.
+    if (isRouted(mail)) return { ...failure, options: { attempts: 1, pause: false } }
+    if (kind !== 'call') return failure
+    return refuseWith(`This actor has no handler for the type ${type}, and nothing waits for it.`)
   }
 }

@@ -20,6 +20,8 @@ export interface MailOptions {
   type?: string
   /** If false, the mail and its answer are delivered even if the person is erased meanwhile. */
   personal?: boolean
+  /** In an actor: the person with whom the mail and its work are erased, if that is not `c.user`. */
+  about?: string
 }
 
 export function composeMessage(body: Body, options: MessageOptions): Outgoing {
@@ -32,12 +34,12 @@ export function composeObject(type: string, value: unknown, options: MessageOpti
   return composeMessage(toJson(value, 'a message'), { ...options, type, contentType: 'application/json' })
 }
 
-export function composePublish(topic: string, body: Body, retain: boolean): Outgoing {
+export function composePublish(topic: string, body: Body, retain: boolean, expires_ms?: number): Outgoing {
   if (!/^(?!\$)[^+#\p{Cc}]+$/u.test(topic))
     throw new BotError('c.publish needs a topic without +, # and control characters that does not begin with $')
   if (Buffer.byteLength(topic) > 4096 || topic.split('/').length > 200)
     throw new BotError('c.publish needs a topic of at most 4,096 bytes and 200 levels')
-  const head = Buffer.from(`${JSON.stringify({ topic, retain })}\n`)
+  const head = Buffer.from(`${JSON.stringify({ topic, retain, expires_ms })}\n`)
   return { type: 'signet.publish', ...writeContent(Buffer.concat([head, readContent(writeContent(body))])) }
 }
 
@@ -62,6 +64,11 @@ export function reply(execution: Execution, message: Outgoing): void {
   const { type = 'text', text, base64 } = message
   if (isCalled(execution)) answerCaller(execution, 'answer', { text, base64 }, type)
   else sendMessage(execution, execution.person, message)
+}
+
+/** The call is an MQTT publish that a route has sent. */
+export function isRouted(mail: Mail | undefined): boolean {
+  return mail?.headers?.['signet-hook'] === 'route'
 }
 
 export function isCalled(execution: Execution): boolean {
@@ -94,9 +101,12 @@ export function addressMail(execution: Execution, kind: string, key: Key): Pick<
   return { bot: bot === execution.botName ? '' : bot, actor: `${name}/${encodeStoredKey(key)}` }
 }
 
-export function composeMail(execution: Execution, what: unknown, { type = 'text', personal = true }: MailOptions) {
+export function composeMail(execution: Execution, what: unknown, options: MailOptions) {
+  const { type = 'text', personal = true } = options
   const content = writeContent(type === 'text' ? (what as Body) : toJson(what, 'a tell or a call'))
-  return { type, about: execution.person, ...(personal ? { reply_to: originOf(execution) } : { personal }), ...content }
+  const about = (execution.now.actor && options.about) || execution.person
+  const reply_to = about === execution.person ? originOf(execution) : undefined
+  return { type, about, ...(personal ? { reply_to } : { personal }), ...content }
 }
 
 /** The link of the person's message that caused this work. */

@@ -2,7 +2,7 @@
 import { endWith } from './endings.js'
 import { BotError, FinalError, describeError, type CallFailed, type Refused } from './errors.js'
 import type { Execution, Failure, Outcome } from './execution.js'
-import { answerCaller, isCalled } from './messages.js'
+import { answerCaller, isCalled, isRouted } from './messages.js'
 import { checkRecordedCalls } from './outside.js'
 import type { Demand, FailureRule, TurnResult } from './protocol.js'
 
@@ -80,7 +80,8 @@ function concludeDeadLetter(execution: Execution, outcome: Outcome, rule: Failur
   }
   execution.step.changes.state = undefined
   const { send, timers, mail } = changesOf(execution)
-  return { send, timers, mail, rule: isCalled(execution) ? { ...rule, pause: false } : rule }
+  const keepsOrder = rule.pause === true && isRouted(execution.cause.mail)
+  return { send, timers, mail, rule: isCalled(execution) && !keepsOrder ? { ...rule, pause: false } : rule }
 }
 
 function refuseUnansweredCall(execution: Execution): void {

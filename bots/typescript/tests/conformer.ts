@@ -19,6 +19,7 @@ export function makeConformer(release: string): Bot<Notes> {
   for (const kind of [bot, box]) kind.onQuery('run', (c) => run(c as Context<Notes>))
   if (isPartner) return bot
   bot.actorKind<Notes>('brief', { attempts: 1, retryFor: 1_000, pause: false }).on('text', run)
+  bot.actorKind<Notes>('door', { openToClients: ['text', 'Unknown'], attempts: 1, pause: true }).on('text', run)
   return bot
     .on('Notes', runTyped)
     .on('signet.file', async (c) => {

@@ -26,6 +26,7 @@ interface Options {
   name?: string
   typed?: boolean
   impersonal?: boolean
+  about?: string
   catch?: boolean
   within_ms?: number
   after_ms?: number
@@ -92,12 +93,12 @@ async function caught<T>(work: PromiseLike<T>, options: Options): Promise<T | st
 /** Returns the arguments of c.tell or c.call. */
 function mail(verb: 'tell' | 'call', key: Key, steps: Step[], options: Options = {}) {
   const text = JSON.stringify(steps)
-  const { kind = 'box', typed, impersonal, within_ms: within = 600_000, after_ms: after } = options
+  const { kind = 'box', typed, impersonal, about, within_ms: within = 600_000, after_ms: after } = options
   return [
     kind,
     key,
     typed ? { text } : text,
-    { type: typed ? 'Notes' : 'text', personal: !impersonal, ...(verb === 'call' ? { within } : { after }) }
+    { type: typed ? 'Notes' : 'text', personal: !impersonal, about, ...(verb === 'call' ? { within } : { after }) }
   ] as const
 }
 

@@ -26,6 +26,19 @@ async def take(c):
 provider.on_query("seen")(lambda c: c.reply_object("Seen", c.state or []))
 bot.run()
 """
+ORDERED = """
+import signet_bot
+bot = signet_bot.Bot("ordered")
+door = bot.actor_kind("door", open_to_clients=["text", "seen"], attempts=1, pause=True)
+
+@door.on("text")
+def take(c):
+    assert c.text == "locked" or c.config(c.text, "")
+    c.state = [*(c.state or []), c.text]
+
+door.on_query("seen")(lambda c: c.reply_object("Seen", c.state or []))
+bot.run()
+"""
 
 
 class Hooks(GatewayTest):
@@ -69,6 +82,55 @@ class Hooks(GatewayTest):
         self.assertRaisesRegex(AssertionError, "correct --route", device.publish, "bad/x", b"[1]")
         device.publish("good/x", b"[1, 2]")
         wait_for("the event", lambda: self.owner.request("GET", "/v1/queries/events/provider/x/seen").json)
+
+    def test_a_routed_publish_that_a_new_release_does_not_take_is_a_dead_letter_until_one_does(self):
+        def deploy(program):
+            file = self.node.directory / "changing.py"
+            file.write_text(program.replace('"events"', '"changing"'))
+            order("deploy", file)
+
+        def order(*words):
+            return self.gateway.command("bot", *words, "--data", self.node.data)
+
+        def letters():
+            return order("dead-letters", "changing")[0]
+
+        deploy(PROGRAM)
+        account = self.add_account("--route", "to-actor=changing/provider/x", allow="changing")
+        device, client = Device(self.gateway.ports["mqtt"], account), Client(self.gateway, account)
+        self.addCleanup(device.close)
+        deploy(PROGRAM.replace('on("text")', 'on("Other")'))
+        device.publish("to-actor", b"[1]")
+        self.assertIn("no handler for text", wait_for("the first letter", letters)[0]["error"])
+        order("pause", "changing")
+        device.publish("to-actor", b"[1, 2]")
+        deploy(PROGRAM.replace('"text", "seen"', '"seen"'))
+        order("resume", "changing")
+        wait_for("the second letter", lambda: len(letters()) == 2)
+        deploy(PROGRAM)
+        order("retry", "changing", "--all")
+        query = "/v1/queries/changing/provider/x/seen"
+        wait_for("both events", lambda: sorted(length for _, length in client.request("GET", query).json) == [1, 2])
+        self.assertEqual(letters(), [])
+
+    def test_a_routed_publish_that_fails_keeps_its_place_if_the_kind_pauses(self):
+        def order(*words):
+            return self.gateway.command("bot", *words, "--data", self.node.data)
+
+        file = self.node.directory / "ordered.py"
+        file.write_text(ORDERED)
+        order("deploy", file)
+        account = self.add_account("--route", "to-actor=ordered/door/x", allow="ordered")
+        device, client = Device(self.gateway.ports["mqtt"], account), Client(self.gateway, account)
+        self.addCleanup(device.close)
+        for state in b"unlocked", b"locked":
+            device.publish("to-actor", state)
+        wait_for("the letter", lambda: order("dead-letters", "ordered")[0])
+        order("config", "ordered", "unlocked=known")
+        order("retry", "ordered", "--all")
+        query = "/v1/queries/ordered/door/x/seen"
+        wait_for("both events", lambda: len(client.request("GET", query).json) == 2)
+        self.assertEqual(client.request("GET", query).json, ["unlocked", "locked"])
 
     def test_providers_verify_it_with_a_parameter_and_with_get_if_that_is_enabled(self):
         self.assertEqual(self.verify("POST", "?id=1&id=%&validationToken=a%3A+b%0A%C3%A9"), "a: b\né")

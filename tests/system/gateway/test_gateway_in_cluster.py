@@ -17,6 +17,7 @@ from tests.system.support.cluster import Cluster
 from tests.system.support.forensics import count_marks
 from tests.system.support.node import make_certificate
 from tests.system.support.processes import free_ports, wait_for
+from tests.system.support.till import TILL
 
 
 def keyed(key):
@@ -213,6 +214,35 @@ class OneNode(DoorTest):
             self.post(node, account, account.name)
         for account in removed, leaked:
             self.post(node, account, "refused", 401)
+        refusal = cluster.signet("gateway", "add", "later", "--data", node.data, check=False).stderr
+        cluster.signet(*refusal[refusal.index("id alias later") :].split()[:4])
+        self.post(node, cluster.add_account(node, "later", "--allow", "bob"), "later")
+
+    def test_a_request_that_is_sent_again_after_a_restore_gives_its_step_the_same_key(self):
+        cluster = self.cluster = self.enterContext(FrontDoor("a", linked=False))
+        node = cluster["a"]
+        cluster.signet("bot", "deploy", TILL, "--data", node.data)
+        account = cluster.add_account(node, "web", "--allow", "till")
+
+        def key_of_step(key):
+            path = "/v1/actors/till/cart/1?type=Charge&wait=30"
+            return (
+                cluster.http(node, account).request("POST", path, b"5", {"Idempotency-Key": key}).json["reply"]["text"]
+            )
+
+        cluster.signet("encryption", "new-key", "key")
+        cluster.signet("backup", "saved.backup", "--with-keys", "--passphrase-file", "key", "--data", node.data)
+        first, second = key_of_step("first"), key_of_step("second")
+        self.assertNotEqual(first, second)
+        self.assertEqual(node.stop(), 0)
+
+        node.data.rename(cluster.directory / "lost")
+        cluster.signet("restore", "saved.backup", "--data", node.data, "--passphrase-file", "key")
+        before = node.words().count("gateway_active")
+        node.start()
+        node.go_live()
+        wait_for("the gateway", lambda: node.words().count("gateway_active") > before, 60)
+        self.assertEqual([key_of_step("second"), key_of_step("first")], [second, first])
 
     def test_a_port_that_is_taken_stops_the_start(self):
         with FrontDoor("a", linked=False, started=False) as cluster:

@@ -5,6 +5,7 @@ import queue
 import shutil
 import socket
 import subprocess
+import time
 import unittest
 import uuid
 
@@ -21,6 +22,7 @@ CRIER = """
 import signet_bot
 bot = signet_bot.Bot("crier")
 bot.on("text")(lambda c: c.publish(c.text, "news"))
+bot.on("Command")(lambda c: c.publish(c.text, "command", expires_in_ms=int(c.text.split("/")[1])))
 bot.run()
 """
 
@@ -125,7 +127,7 @@ class Topics(MqttTest):
             device.answer(PUBCOMP, device.expect(PUBREL)["id"])
         self.assertEqual(device.read(2), [(self.topic, b"own"), (self.topic, b"last")])
 
-    def test_the_publishes_of_a_bot_wait_until_it_is_a_publisher(self):
+    def test_the_publishes_of_a_bot_wait_until_it_is_a_publisher_and_can_expire(self):
         program = self.node.directory / "crier.py"
         program.write_text(CRIER)
         control = self.add_account("--publisher", "bob", "--publish", self.all, "--ignore", "end", "--ignore", "from/#")
@@ -141,6 +143,14 @@ class Topics(MqttTest):
         author.publish("to/crier", topics[2].encode())
         self.assertEqual(reader.read(3), [(each, b"news") for each in topics])
         self.assertEqual(self.read_to_end(onlooker), [])
+        self.leave_session(self.dash, self.all)
+        lasting = f"{self.site}/3600000"
+        for topic in f"{self.site}/0", f"{self.site}/1000", lasting:
+            author.publish("to/crier/Command", topic.encode())
+        while (topic := reader.read()[0][0]) != lasting:
+            self.assertEqual(topic, f"{self.site}/1000")
+        time.sleep(1)
+        self.assertEqual(self.read_to_end(self.session(self.dash)), [(lasting, b"command")])
 
     def test_a_revoked_rule_stops_queued_and_retained_messages(self):
         for account, rule, filter in (self.dash, "subscribe", self.all), (self.meter, "publish", self.topic):

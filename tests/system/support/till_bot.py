@@ -5,7 +5,7 @@ NAME, FACTOR, OPTIONS, FORMAT = "till", 1, {}, {}
 
 bot = Bot(NAME, **OPTIONS)
 cart = bot.actor_kind(
-    "cart", open_to_clients=["Add", "Check", "Note", "Wait", "Go", "Move", "Trace", "notes"], **FORMAT
+    "cart", open_to_clients=["Add", "Check", "Note", "Wait", "Go", "Move", "Trace", "Charge", "notes"], **FORMAT
 )
 
 
@@ -59,6 +59,11 @@ def fill(c):
 @cart.on("Trace")
 async def trace(c):
     c.reply_object("Headers", await c.run("headers", lambda key: c.trace_headers()))
+
+
+@cart.on("Charge")
+async def charge(c):
+    c.reply(await c.run("charge", lambda key: key))
 
 
 cart.on("Refuse")(lambda c: c.refuse("Not now."))

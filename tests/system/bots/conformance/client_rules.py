@@ -64,6 +64,24 @@ class ClientRules(Scenario):
                 (packet["topic"], packet["payload"].decode(), packet["retain"]), ("news/a b", "ü\n &", is_retained)
             )
 
+    def test_a_routed_publish_stops_a_kind_that_pauses_unless_it_has_no_handler(self):
+        gateway = Gateway(self.env.node, [self.env.node.url])
+        self.addCleanup(gateway.shut_down)
+        routes = "--route", f"known=conformer/door/{self.a}", "--route", f"unknown=conformer/door/{self.a}:Unknown"
+        account = gateway.add_account("lock", "--allow", "conformer", *routes)
+        gateway.start()
+        device, client = Device(gateway.ports["mqtt"], account), Client(gateway, account)
+        self.addCleanup(device.close)
+        device.publish("unknown", b"1")
+        for script in [["only", "1", ["fail", "bug"]], ["send", "first"]], [["send", "second"]]:
+            device.publish("known", json.dumps(script).encode())
+        letter = self.letter("bug")
+        self.env.drop(self.letter("no handler for Unknown"))
+        self.env.deploy("2")
+        self.env.retry(letter)
+        self.until("both messages", lambda: {"first", "second"} <= set(texts(client.inbox())))
+        self.assertEqual([each for each in texts(client.inbox()) if each in ("first", "second")], ["first", "second"])
+
     def test_a_print_names_its_actor_and_appears_once(self):
         waits = (
             ["effect", "e"],

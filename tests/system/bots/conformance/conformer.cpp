@@ -320,6 +320,12 @@ public:
     brief.attempts(1);
     brief.retry_for(std::chrono::seconds{1});
     brief.on_dead_letter(skip);
+    auto& door = actor_kind("door");
+    door.on_text(run);
+    door.open_to_clients("text");
+    door.open_to_clients("Unknown");
+    door.attempts(1);
+    door.on_dead_letter(pause);
     on<Notes>(run_typed);
     on_message([release](context& c) { return run_script(c, {release, script_of_other_message(c)}); });
     on_timer(run);

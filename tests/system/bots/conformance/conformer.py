@@ -2,7 +2,7 @@
 
     say [TEXT], send [TEXT], note [TEXT]    reply, write to the person, append to the state; without a text: `last`
     notes, list, release, has_user          read the state, the table, the release, whether there is a person
-    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal,
+    tell, call, try KEY SCRIPT [OPTIONS]    to the actor box/KEY; try catches a failed call. Options: kind, typed, impersonal, about,
                                             within_ms (of a call), after_ms (of a tell)
     log TEXT, print TEXT                    write a line to the bot's log; print also does so in every replay
     catch STEP                              takes a step that does not wait, and leaves the text of its error in `last`
@@ -95,7 +95,8 @@ class Script(WorkflowSteps):
             if post == self.c.call
             else {"after": options.get("after_ms")}
         )
-        return post(options.get("kind", "box"), key, *what, personal=not options.get("impersonal"), **when)
+        person = {"personal": not options.get("impersonal"), "about": options.get("about")}
+        return post(options.get("kind", "box"), key, *what, **person, **when)
 
     # --- messages and mail
 
@@ -317,6 +318,7 @@ def make(release):
     if release == "p":
         return bot
     bot.actor_kind("brief", attempts=1, retry_ms=1_000, pause=False).on("text")(run)
+    bot.actor_kind("door", open_to_clients=["text", "Unknown"], attempts=1, pause=True).on("text")(run)
     bot.on("Notes")(run_typed)
     bot.on("signet.file")(read_file)
     bot.on("message")(take_other)

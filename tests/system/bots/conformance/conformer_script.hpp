@@ -61,8 +61,10 @@ inline json options_of(const json& step, std::size_t place = 3) {
 
 inline signet::bots::parcel mail_of(context& c, const json& step) {
   const auto text = step[2].dump();
-  const auto mail = options_of(step).value("typed", false) ? c.make<Notes>([&](auto notes) { notes.setText(text); })
-                                                           : signet::bots::parcel{text};
+  auto mail = options_of(step).value("typed", false) ? c.make<Notes>([&](auto notes) { notes.setText(text); })
+                                                     : signet::bots::parcel{text};
+  if (const auto about = signet::permalink::parse(options_of(step).value("about", "")))
+    mail = context::about(*about, mail);
   return options_of(step).value("impersonal", false) ? context::impersonal(mail) : mail;
 }
 

@@ -80,6 +80,14 @@ class ErasureRules(Scenario):
         self.has_notes(self.b, "called told")
         self.assertEqual(self.env.letters(), [])
 
+    def test_work_that_a_timer_starts_is_cancelled_with_the_person_whom_its_mail_names(self):
+        work = ["tell", self.b, [*UNTIL_CANCELLED, ["note", "cancelled"]], {"about": self.ids["alice"]}]
+        self.says(["tell", self.a, [["remind", "t", 1, [work]]]], who="bob")
+        self.gets("waiting")
+        self.env.erase("alice")
+        self.has_notes(self.b, "cancelled")
+        self.assertEqual(self.env.letters(), [])
+
     def test_a_handler_that_does_not_compensate_for_an_erasure_leaves_a_report(self):
         self.says(["tell", self.a, [["note", "held"], ["send", "waiting"], ["one", [LONG_SLEEP]], ["note", " woke"]]])
         self.gets("waiting")
