@@ -130,7 +130,10 @@ export class Device {
       if (this.events.has('change') && Object.keys(changes).some((key) => shownRows.test(key))) this.emit('change')
     }
     // Without its layers, a messenger's store would acknowledge posts and unsends that nothing handles.
-    options.messenger ??= this.state.get('isMessenger') ?? false
+    if (options.messenger === undefined && this.state.get('isMessenger')) {
+      options.messenger = true
+      options.pagedHistory ??= this.state.get('historyIndex') !== undefined
+    }
     const layers = options.messenger ? await loadLayers() : {}
     await this.self.load()
     if (options.messenger && !this.state.get('isMessenger')) this.state.set({ isMessenger: true })

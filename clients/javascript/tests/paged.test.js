@@ -98,3 +98,12 @@ for (const pagedHistory of [false, true]) {
     }
   )
 }
+
+test('a paged store that is opened without options keeps its history', limits, async (t) => {
+  const open = peopleAt(t, node)
+  const store = node.path('without options')
+  await (await open({ store, messenger: true, pagedHistory: true })).close()
+  const me = await open({ store })
+  await me.send(me.permalink, 'a note')
+  assert.equal((await me.historyPage())[0].text, 'a note')
+})

@@ -47,7 +47,7 @@ MISSING = """(async () => {
   const copy = memoryStore()
   const original = Signet.namedStore('messenger')
   await copy.write(await original.load())
-  const later = await Signet.open({ url, store: copy })
+  const later = await Signet.open({ url, store: copy, messenger: false })
   await later.renewKey()
   await later.close()
   const stranger = await Signet.open({ url, store: memoryStore() })
