@@ -14,7 +14,6 @@ from tests.system.gateway.front_door import FrontDoor
 from tests.system.gateway.mqtt_device import V5, MqttTest
 from tests.system.support.processes import wait_for
 from tests.system.support.node import make_certificate
-from tests.system.support.processes import wait_for
 
 BAD_LOGIN, NOT_AUTHORIZED = 0x86, 0x87
 
