@@ -141,6 +141,7 @@ class Certificates(unittest.TestCase):
         fleet = self.files / "fleet.csv"
         fleet.write_text("name\nerased\nimported\n")
         self.cluster.gateway_command(node, "add", "--csv", fleet, "--passwords", self.files / "passwords.csv")
+        self.cluster.add_account(node, "erased")
         self.assertEqual([self.log_in(node, each)[1] for each in certificates], [BAD_LOGIN, 0])
 
     def test_it_opens_no_other_account_and_needs_the_authority(self):

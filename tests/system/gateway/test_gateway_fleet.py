@@ -84,6 +84,7 @@ class DeviceFile(MqttTest):
         self.assertIn("exists with other settings", self.add(b"name,allow\nmeter,bob\n").stderr)
         self.gateway.command("gateway", "remove", "valve")
         self.assertIn("valve was removed", self.add(b"name\nvalve\n").stderr)
+        self.assertNotIn("valve", [each["name"] for each in self.gateway.command("gateway", "list")])
 
     def test_a_repeat_replaces_the_password_of_an_account_that_was_not_saved(self):
         arguments = b"name,allow\nsaved,bob\nunsaved,bob\n", "--passwords", "repeated.csv"

@@ -16,7 +16,6 @@ namespace {
 struct new_device {
   device_row row;
   std::optional<own_identity> identity;
-  bool was_removed = false;
   gateway::account_settings settings{};
   std::string password{};
   bool is_published = false;
@@ -61,7 +60,8 @@ public:
     for (std::size_t first = 0; done && first < devices_.size(); first += group_size)
       done = add_group(std::span{devices_}.subspan(first, std::min(group_size, devices_.size() - first)));
     if (!common_.json)
-      std::cerr << "accounts added: " << added_ << "; already there: " << rows.size() - devices_.size() << "\n";
+      std::cerr << "accounts added: " << added_ << "; already there: " << rows.size() - devices_.size() - skipped_
+                << "\n";
     return done;
   }
 
@@ -75,13 +75,16 @@ private:
         warn_if_different(row, (*known)->settings);
         continue;
       }
+      if (removed->contains(row.name)) { // an old list must not let a stolen device back in
+        print_warning(row.place + ": " + row.name +
+                      " was removed, and is skipped; to add it again, run: signet gateway add " + row.name);
+        ++skipped_;
+        continue;
+      }
       auto left = check_free_account_name(access_.home, owner_, row.name);
       if (!left)
         return std::unexpected(at_place(row.place, left.error()));
-      const bool was_removed = removed->contains(row.name);
-      if (was_removed)
-        print_warning(row.place + ": " + row.name + " was removed, and is added again with a new password");
-      devices_.push_back({row, std::move(*left), was_removed});
+      devices_.push_back({row, std::move(*left)});
     }
     return {};
   }
@@ -103,8 +106,6 @@ private:
       if (!settings)
         return std::unexpected(at_place(each.row.place, settings.error()));
       each.settings = std::move(*settings);
-      if (each.was_removed)
-        gateway::revoke_earlier_certificates(each.settings);
       each.settings.permalink = owner_.permalinks.at(each.row.name).hex();
     }
     return {};
@@ -198,7 +199,7 @@ private:
   known_names owner_;
   std::vector<new_device> devices_;
   password_file passwords_ = password_file::standard_output();
-  std::size_t added_ = 0;
+  std::size_t added_ = 0, skipped_ = 0;
   std::atomic<bool> has_warned_of_limit_{false};
 };
 
