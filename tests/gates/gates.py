@@ -73,16 +73,16 @@ for kind in re.findall(r"^\s*([a-z_]+)\s*,", kinds.group(1) if kinds else "", re
         problems.append(f"security event {kind} does not stand in docs/security/security-events.md")
 
 # 5. Every test that the table of MQTT statements names is there, and no statement stands twice.
-conformance = text.get("docs/reference/mqtt-conformance.md", "")
+conformance = text.get("tests/gates/mqtt_statements.txt", "")
 tests = "".join(text[f] for f in files if f in text and f.startswith("tests/") and f.endswith((".cpp", ".py")))
 for test in sorted(set(re.findall(r"`([a-z0-9_]{12,})`", conformance))):
     if f"TEST_CASE({test})" not in tests and f"def test_{test}(" not in tests:
-        problems.append(f"docs/reference/mqtt-conformance.md names {test}: no such test")
+        problems.append(f"tests/gates/mqtt_statements.txt names {test}: no such test")
 statements = []
-for section, first, last in re.findall(r"^\| ([0-9.]+)-([0-9]+)(?: to -([0-9]+))? \|", conformance, re.M):
+for section, first, last in re.findall(r"^([0-9.]+)-([0-9]+)(?: to -([0-9]+))? \|", conformance, re.M):
     statements += [(section, n) for n in range(int(first), int(last or first) + 1)]
 if not statements or len(set(statements)) != len(statements):
-    problems.append("docs/reference/mqtt-conformance.md: a statement stands twice, or none at all")
+    problems.append("tests/gates/mqtt_statements.txt: a statement stands twice, or none at all")
 
 # 6. An error that gains context keeps its cause.
 for f in code:

@@ -1,4 +1,4 @@
-"""The statements of MQTT that concern sessions and subscriptions. docs/reference/mqtt-conformance.md refers to these tests."""
+"""The statements of MQTT that concern sessions and subscriptions. tests/gates/mqtt_statements.txt refers to these tests."""
 
 import struct
 import time
