@@ -153,6 +153,28 @@ test('a lost removal and demotion stay although the other chain has removed ever
   await agree([stale, await open(dan.store), await open(eve.store)], [stale], 'Crew')
 })
 
+test('the earlier posts of a member stay readable if the room does not take their lost removal', async (t) => {
+  const { open, agree, backUp, restore, deviceOf, id, ann, bob, cat } = await startGroup(t)
+  await ann.changeGroup(id, { promote: links(bob) })
+  await agree([ann, bob, cat], [ann, bob])
+  const invitation = await ann.addDevice()
+  await bob.send(id, 'earlier')
+  await has(ann, 'earlier')
+  await Promise.all([bob, cat].map((each) => each.close()))
+  backUp()
+  for (const change of [{ name: 'Crew' }, { demote: links(bob) }, { remove: links(bob) }])
+    await ann.changeGroup(id, change)
+  await closeWhenProved([ann], [ann.store])
+  await restore()
+  await (await open(bob.store)).changeGroup(id, { remove: links(ann) })
+  const returned = await open(ann.store)
+  const { records } = groupsOf(deviceOf(returned))
+  await until(() => records.find(id).revoked.some(({ isRefused }) => isRefused))
+  await deviceOf(returned).account.flush()
+  await returned.close()
+  await has(await open(undefined, { identity: invitation }), 'earlier')
+})
+
 test('the room accepts only authorised versions, and no request of the earlier protocol', async (t) => {
   const group = await startGroup(t)
   const { deviceOf, agree, id, ann, bob, cat, dan } = group

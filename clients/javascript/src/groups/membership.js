@@ -5,8 +5,8 @@
  * @typedef {{ members: string[], admins: string[], successors: string[] }} People
  *
  * A removal or a demotion that the cluster has lost after the version `after`. It holds until a later version repeats it. `lost` is
- * the version that has made it.
- * @typedef {{ who: string, after: number, isDemotion: boolean, lost?: Version }} Revocation
+ * the version that has made it, and `isRefused` says that the room has not accepted that as evidence.
+ * @typedef {{ who: string, after: number, isDemotion: boolean, lost: Version, isRefused?: boolean }} Revocation
  *
  * What a device has of a group. It accepts the additions and promotions of the first `vouched` versions, and the removals of all.
  * `known`: the people of a group before its record began. `lostLinks`: of the last vouched versions of chains that were replaced.

@@ -163,7 +163,9 @@ export class Records {
   limitPositions() {
     const { readers, state } = this.#parts
     const limited = (/** @type {{ seen: number }} */ each) => ({ ...each, seen: Math.min(each.seen, readers.inboxEnd) })
-    for (const [id, record] of state.under('record/'))
-      this.put(id, { ...record, versions: record.versions.map(limited) })
+    for (const [id, record] of state.under('record/')) {
+      const revoked = record.revoked.map((/** @type {any} */ each) => ({ ...each, lost: limited(each.lost) }))
+      this.put(id, { ...record, versions: record.versions.map(limited), revoked })
+    }
   }
 }

@@ -145,7 +145,7 @@ export class Upkeep {
     const { records, self } = this.#parts
     const { added, admins, successors } = records.peopleOf(id)
     if (!records.isWhole(id) || !admins.includes(self.permalink) || !records.isMember(id))
-      return this.#openRevocations(id).some(({ lost }) => lost)
+      return this.#openRevocations(id).some(({ isRefused }) => !isRefused)
     const lacksSuccessors = successors.length < Math.min(successorsMax, added.size - admins.length)
     return lacksSuccessors || this.#needsVouching(id) || this.#openRevocations(id).length > 0
   }
@@ -161,11 +161,9 @@ export class Upkeep {
       return Boolean(submission)
     }
     // The room believes any present or former member who shows a lost version. If it does not, only this device keeps the removal until an admin repeats it.
-    const open = this.#openRevocations(id)
-    const lost = /** @type {import('./version.js').Version} */ (
-      open.findLast(({ who, lost }) => lost && who !== self.permalink)?.lost ?? open.find((each) => each.lost)?.lost
-    )
-    const repeated = open.filter((each) => each.lost?.link === lost.link)
+    const open = this.#openRevocations(id).filter(({ isRefused }) => !isRefused)
+    const { lost } = open.findLast(({ who }) => who !== self.permalink) ?? open[0]
+    const repeated = open.filter((each) => each.lost.link === lost.link)
     const [demote, remove] = [true, false].map((kind) =>
       repeated.filter(({ isDemotion }) => isDemotion === kind).map(({ who }) => who)
     )
@@ -174,9 +172,7 @@ export class Upkeep {
       .catch((error) => {
         if (!error.isRefused) throw error
         const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
-        const revoked = record.revoked.map((each) =>
-          each.lost?.link === lost.link ? { ...each, lost: undefined } : each
-        )
+        const revoked = record.revoked.map((each) => (each.lost.link === lost.link ? { ...each, isRefused: true } : each))
         records.put(id, { ...record, revoked })
       })
     return true
