@@ -205,7 +205,7 @@ export interface Missing extends Place {
   /** The other person, or the group. */
   readonly chat: string
   readonly time: Date
-  /** not_for_this_device, sent_before_joining, sent_after_removal, forked_identity, not_a_member, too_old, too_large, or the reason why its box is invalid. */
+  /** not_for_this_device, sent_before_joining, sent_after_removal, forked_identity, not_a_member, too_large, or the reason why its box is invalid. */
   readonly reason: string
 }
 
@@ -424,7 +424,7 @@ export class SignetError extends Error {
   /** What happened, without what to do. */
   readonly what: string
   /** With the code `quota`: which one, and when it works again or is worth another try. */
-  readonly quota?: 'messages_per_day' | 'bytes_per_day' | 'inbox_bytes'
+  readonly quota?: 'messages_per_day' | 'bytes_per_day' | 'inbox_bytes' | 'dead_letters'
   readonly retryAt?: Date
   /** With `unreadable` and `not_private`: why. With `invalid_argument`, `other_identity` means that the store belongs to another identity. */
   readonly reason?: string
