@@ -55,8 +55,6 @@ export class Signet {
     if (!store) throw wrong('store is missing; pass a name, or memoryStore() for a temporary identity')
     checkPrivacy(privacy)
     if (!((others.holdFilesMs ?? 0) >= 0)) throw wrong(`holdFilesMs must be a number of milliseconds, not ${others.holdFilesMs}`)
-    privacy ??= messenger ? 'required' : 'preferred'
-    attempts ??= messenger ? 3 : Infinity
     await Promise.all([messenger && Signet.loadLayers(), ready()])
     const me = new Signet()
     const options = { ...others, urls, nodeKeys, invited, messenger, privacy, attempts, present: () => me.#device }

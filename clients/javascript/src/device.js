@@ -46,6 +46,8 @@ const confirmMsMax = 20000
 const maintenanceMs = 3600000
 /** The rows of what an application displays. */
 const shownRows = /^(out|wish|upload|history|contact|group|charter|record|change|missing|aside)\/|^profile\/wished/
+/** Stored data: a store of 0.4.0 or earlier lacks `isMessenger`. */
+const rowsOfMessenger = /^(isMessenger|isIntroduced|historyIndex)$|^(history|group)\//
 /** The first and the longest wait when the cluster has not accepted a key announcement or a change of the identity. */
 const [retryMsMin, retryMsMax] = [500, 30000]
 
@@ -130,10 +132,12 @@ export class Device {
       if (this.events.has('change') && Object.keys(changes).some((key) => shownRows.test(key))) this.emit('change')
     }
     // Without its layers, a messenger's store would acknowledge posts and unsends that nothing handles.
-    if (options.messenger === undefined && this.state.get('isMessenger')) {
+    if (options.messenger === undefined && this.state.keysUnder('').some((key) => rowsOfMessenger.test(key))) {
       options.messenger = true
       options.pagedHistory ??= this.state.get('historyIndex') !== undefined
     }
+    options.privacy ??= options.messenger ? 'required' : 'preferred'
+    options.attempts ??= options.messenger ? 3 : Infinity
     const layers = options.messenger ? await loadLayers() : {}
     await this.self.load()
     if (options.messenger && !this.state.get('isMessenger')) this.state.set({ isMessenger: true })

@@ -228,6 +228,8 @@ test("a messenger's store that is opened without the option still takes posts an
   const plain = await open(bob.store, { messenger: undefined })
   await has(plain, 'meanwhile')
   await until(() => !texts(plain).includes('by mistake'))
+  const withoutKeys = await open(undefined, { messenger: false, privacy: 'off' })
+  await assert.rejects(plain.send(withoutKeys.permalink, 'secret'), { code: 'not_private' })
 })
 
 test('of two overlapping changes, the later call wins', async (t) => {

@@ -242,7 +242,8 @@ for (const [release, expected] of Object.entries(JSON.parse(readFileSync(fixture
     const { url, close } = await silentServer()
     t.after(close)
     for (const pagedHistory of [false, true, true]) {
-      const me = await Signet.open({ url, store, messenger: true, pagedHistory, timeoutMs: 0 })
+      const messenger = release === '0.1.0' || undefined // The others are a messenger's, which implies the option.
+      const me = await Signet.open({ url, store, messenger, pagedHistory, timeoutMs: 0 })
       try {
         const { permalink, device, pending, groups } = me
         const messages = pagedHistory ? await me.historyPage() : me.history()
