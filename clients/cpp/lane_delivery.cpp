@@ -1,6 +1,7 @@
 #include "clients/cpp/lane_delivery.hpp"
 
 #include "clients/cpp/key_renewal.hpp"
+#include "clients/cpp/placeholders.hpp"
 #include "clients/cpp/unsent.hpp"
 
 namespace signet::client_core {
@@ -207,8 +208,11 @@ result<bool> lane_delivery::repair_lane(client& node, const outcome& said) {
   if (said.code == outcome_code::gap && !lane_.taken.empty())
     if (const auto noted = note_erased_elsewhere(place_.between.who, node, lane_.taken); !noted)
       return std::unexpected(noted.error());
-  if (const auto count = said.code == outcome_code::gap ? lane_.take_back(said.expected) : 0; count > 0) {
-    warn_("the node has lost " + std::to_string(count) + (count == 1 ? " message" : " messages") +
+  const auto count = said.code == outcome_code::gap ? take_back(said.expected) : 0;
+  if (!count)
+    return std::unexpected(count.error());
+  if (*count > 0) {
+    warn_("the node has lost " + std::to_string(*count) + (*count == 1 ? " message" : " messages") +
           " that it had accepted; resending");
     return went_back_ = true;
   }
@@ -251,10 +255,27 @@ status lane_delivery::refuse_waiting(std::size_t resent) {
   return sign_or_undo({}).transform([&] { count_off(0, counted_.refused); });
 }
 
+result<std::size_t> lane_delivery::take_back(lane_number first) {
+  const auto count = lane_.take_back(first);
+  const auto lost = std::span{lane_.waiting}.first(count);
+  const auto hole = static_cast<std::size_t>(std::ranges::find_if(lost, is_placeholder) - lost.begin());
+  if (hole == count)
+    return count;
+  std::vector<lane_file::pending> behind;
+  for (auto i = hole; i < lane_.waiting.size(); ++i)
+    if (const auto& each = lane_.waiting[i]; is_placeholder(each))
+      notify(i, {{outcome_code::malformed, {}, {}}, each.link});
+    else
+      behind.push_back(each);
+  lane_.refuse(lane_.waiting.size() - hole);
+  lane_.refused.clear();
+  return sign_or_undo(behind).transform([&] { return count; });
+}
+
 result<bool> lane_delivery::take_back_lost(client& node, const lane_tail& end) {
-  return (lane_.taken.empty() ? status{} : note_erased_elsewhere(place_.between.who, node, lane_.taken)).transform([&] {
-    return lane_.take_back(next(end.n)) > 0;
-  });
+  return (lane_.taken.empty() ? status{} : note_erased_elsewhere(place_.between.who, node, lane_.taken))
+      .and_then([&] { return take_back(next(end.n)); })
+      .transform([](std::size_t count) { return count > 0; });
 }
 
 std::size_t lane_delivery::taken_bytes() const {

@@ -111,6 +111,9 @@ private:
   void take(std::span<const receipt::line> lines);
   /// Whether the first waiting message is worth sending again.
   result<bool> repair_lane(client& node, const outcome& said);
+  /// Makes the accepted messages from this number on wait again, and returns how many there were. Placeholders among
+  /// them are reported as refused, and give their numbers to the next messages.
+  result<std::size_t> take_back(lane_number first);
   stop refuse_first(const receipt::line& line);
   /// Signs these messages as the next ones and saves the lane. If that fails, the lane is as it was last saved.
   status sign_or_undo(std::span<const lane_file::pending> messages, std::span<const encryption_key> readers = {});

@@ -1,5 +1,6 @@
 #include "gateway/relay/outgoing_lane.hpp"
 
+#include "clients/cpp/placeholders.hpp"
 #include "clients/cpp/recipient_keys.hpp"
 #include "clients/cpp/unsent.hpp"
 #include "gateway/runtime/monitoring.hpp"
@@ -182,6 +183,8 @@ result<bool> outgoing_lane::send_lost(client& node) {
 
 void outgoing_lane::on_outcome(const message_outcome& said) {
   const auto& [message, outcome] = std::tie(said.message, said.line.outcome);
+  if (!outcome.good() && is_placeholder(message))
+    return report_placeholder(message);
   if (!outcome.good())
     last_refusal_ = refusal_for(outcome.code);
   if (is_resent(message) && is_about_contents(outcome.code))
@@ -195,6 +198,13 @@ void outgoing_lane::on_outcome(const message_outcome& said) {
     outcomes_.back().has_packet_key = is_packet_key(*key);
     stored_.note_accepted(std::move(key->name), {key->fingerprint, message.link, was_private});
   }
+}
+
+/// One without an expiry was erased, so nobody needs it.
+void outgoing_lane::report_placeholder(const lane_file::pending& message) const {
+  if (value(read_header(message.body).value().expires) != 0)
+    log_warning("cluster_lost_messages", subject() + " message=" + message.link.hex(),
+                log_field("reason", "the gateway keeps no copy of a message that expires within 48 hours"));
 }
 
 /// A refusal renumbers the messages behind it, but the client knows them by their first ids.

@@ -45,6 +45,7 @@ public:
 
 private:
   void on_outcome(const client_core::message_outcome& said);
+  void report_placeholder(const client_core::lane_file::pending& message) const;
   void report_lost_contents(const client_core::message_outcome& said);
   /// What to do about a lane that has stopped. Success: try again at once.
   status resolve(client_core::client& node, const client_core::delivery_stop& stop);

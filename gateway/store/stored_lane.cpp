@@ -1,6 +1,7 @@
 #include "gateway/store/stored_lane.hpp"
 
 #include "clients/cpp/lane_codec.hpp"
+#include "clients/cpp/placeholders.hpp"
 
 namespace signet::gateway {
 namespace {
@@ -55,6 +56,17 @@ std::uint64_t end_of_copy(const message_header& header) {
 bool expires_before_its_copy(const lane_file::pending& message) {
   const auto header = read_header(message.body);
   return header && value(header->expires) != 0 && value(header->expires) < end_of_copy(*header);
+}
+
+/// Returns whether it has replaced any.
+bool replace_by_placeholders(std::span<lane_file::pending> messages, const copy_filter& selects) {
+  bool has_replaced = false;
+  for (auto& each : messages)
+    if (selects(each)) {
+      each = client_core::placeholder_for(each);
+      has_replaced = true;
+    }
+  return has_replaced;
 }
 
 /// The key of the lane's first row in `taken`, if its time has come.
@@ -138,6 +150,16 @@ void erase_copies(storage::write_txn& txn, const lane_address& which) {
   erase_prefix(txn, table::taken, which.key());
 }
 
+void erase_contents_of_copies(storage::write_txn& txn, const account_id& account, const copy_filter& selects) {
+  std::vector<row_change> changes;
+  scan_prefix(txn, table::taken, account.view(), [&](const storage::row& each) {
+    std::vector<lane_file::pending> messages;
+    if (client_core::read_lane_messages(each.value, messages) && replace_by_placeholders(messages, selects))
+      changes.push_back({row_change::kind::put, table::taken, to_bytes(each.key), encode_messages(messages)});
+  });
+  apply_changes(txn, changes);
+}
+
 void erase_recipient(storage::write_txn& txn, const lane_address& which) {
   erase_copies(txn, which);
   for (const auto& where : {table::deliveries, table::refused})
@@ -177,11 +199,7 @@ void stored_lane::update_copies(const lane_file& lane, std::vector<row_change>& 
   const auto stored_end = std::find_if(lane.taken.rbegin(), lane.taken.rend(), [&](const lane_file::pending& each) {
                             return each.link == last_taken_;
                           }).base();
-  // A message that expires early is not stored. Those before it could not be sent again without it.
-  const auto first_added =
-      std::find_if(lane.taken.rbegin(), std::make_reverse_iterator(stored_end), expires_before_its_copy).base();
-  const bool keeps_stored = stored_end != lane.taken.begin() && first_added == stored_end;
-  const auto first_kept = keeps_stored ? value(lane.taken.front().n) : UINT64_MAX;
+  const auto first_kept = stored_end != lane.taken.begin() ? value(lane.taken.front().n) : UINT64_MAX;
   last_taken_ = lane.taken.empty() ? link{} : lane.taken.back().link;
 
   const auto key_of = [&](std::uint64_t last) {
@@ -193,11 +211,12 @@ void stored_lane::update_copies(const lane_file& lane, std::vector<row_change>& 
   for (const auto last : std::span{copy_rows_.begin(), kept_rows})
     changes.push_back({row_change::kind::erase, table::taken, key_of(last)});
   copy_rows_.erase(copy_rows_.begin(), kept_rows);
-  if (first_added == lane.taken.end())
+  std::vector added(stored_end, lane.taken.end());
+  if (added.empty())
     return;
+  replace_by_placeholders(added, expires_before_its_copy);
   copy_rows_.push_back(value(lane.taken.back().n));
-  changes.push_back({row_change::kind::put, table::taken, key_of(copy_rows_.back()),
-                     encode_messages({first_added, lane.taken.end()})});
+  changes.push_back({row_change::kind::put, table::taken, key_of(copy_rows_.back()), encode_messages(added)});
 }
 
 void stored_lane::unwritten_saves::write(storage::write_txn& txn, const lane_address& address, recent_keys& recent) {

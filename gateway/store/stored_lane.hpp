@@ -4,6 +4,7 @@
 //   lane     account ‖ signing key ‖ cluster ‖ recipient
 //   lanes    lane → n u64 ‖ link ‖ the waiting messages, sized ‖ the refused messages
 //   taken    lane ‖ n of the last message u64 → accepted messages, kept in case a restore of the cluster loses them
+//            or placeholders, see clients/cpp/placeholders.hpp
 //   message  see clients/cpp/lane_codec.hpp
 
 #include "clients/cpp/lane_signing.hpp"
@@ -45,6 +46,9 @@ bytes replicated_lane(bytes_view row);
 /// Erases the accepted messages to the lane's recipient and the stored replies from it. The end of the lane remains, so
 /// that a later loss of those messages is noticed.
 void erase_copies(storage::write_txn& txn, const lane_address& which);
+using copy_filter = std::function<bool(const client_core::lane_file::pending&)>;
+/// Replaces the account's accepted messages that `selects` chooses by placeholders.
+void erase_contents_of_copies(storage::write_txn& txn, const account_id& account, const copy_filter& selects);
 /// Erases the copies, the publishes to that recipient that are queued or set aside, and the lane unless messages wait.
 void erase_recipient(storage::write_txn& txn, const lane_address& which);
 /// Submits changes that erase the accepted messages that are older than copy_lifetime.

@@ -10,17 +10,11 @@
 namespace signet::gateway {
 namespace {
 
-/// `row`: of the table `taken`.
-std::vector<permalink> subjects_of_copies(bytes_view row, const permalink& owner) {
-  std::vector<client_core::lane_file::pending> messages;
-  std::vector<permalink> out;
-  if (!client_core::read_lane_messages(row, messages))
-    return out;
-  for (const auto& each : messages)
-    if (const auto object = read_object(each.body); object && object->type == actor_request_type)
-      if (const auto request = parse_actor_request(object->body); request && request->subject)
-        out.push_back(subject_id(owner, *request->subject).value());
-  return out;
+std::optional<permalink> find_subject(const client_core::lane_file::pending& copy, const permalink& owner) {
+  if (const auto object = read_object(copy.body); object && object->type == actor_request_type)
+    if (const auto request = parse_actor_request(object->body); request && request->subject)
+      return subject_id(owner, *request->subject).value();
+  return std::nullopt;
 }
 
 } // namespace
@@ -28,8 +22,13 @@ std::vector<permalink> subjects_of_copies(bytes_view row, const permalink& owner
 std::set<permalink> find_stored_subjects(const storage::read_txn& txn, const account_id& account,
                                          const permalink& owner) {
   std::set<permalink> out;
-  scan_prefix(txn, table::taken, account.view(),
-              [&](const storage::row& each) { out.insert_range(subjects_of_copies(each.value, owner)); });
+  scan_prefix(txn, table::taken, account.view(), [&](const storage::row& each) {
+    std::vector<client_core::lane_file::pending> copies;
+    if (client_core::read_lane_messages(each.value, copies))
+      for (const auto& copy : copies)
+        if (const auto subject = find_subject(copy, owner))
+          out.insert(*subject);
+  });
   scan_prefix(txn, table::replies, account.view(), [&](const storage::row& each) {
     if (const auto who = row_reader{each.value}.fixed<permalink>(); who != owner && is_subject_of(owner, who))
       out.insert(who);
@@ -44,16 +43,9 @@ void erase_subject_copies(storage::write_txn& txn, const account_id& account, co
   const nlohmann::json refusal{{"sentence", erased_subject_sentence}};
   end_open_requests(txn, account, is_erased, nlohmann::json{{"type", refusal_type}, {"text", refusal.dump()}}.dump());
   erase_replies(txn, account, is_erased);
-  for (const auto& lane : find_lanes(txn, account.view())) {
-    std::vector<bytes> copies;
-    std::size_t count = 0;
-    scan_prefix(txn, table::taken, lane.key(), [&](const storage::row& each) {
-      copies.push_back(to_bytes(each.key));
-      count = std::ranges::any_of(subjects_of_copies(each.value, owner), is_erased) ? copies.size() : count;
-    });
-    for (const auto& key : std::span{copies}.first(count))
-      txn.erase(table::taken, key);
-  }
+  erase_contents_of_copies(txn, account, [&](const client_core::lane_file::pending& copy) {
+    return find_subject(copy, owner).transform(is_erased).value_or(false);
+  });
 }
 
 } // namespace signet::gateway

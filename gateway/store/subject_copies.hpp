@@ -10,7 +10,6 @@ namespace signet::gateway {
 /// `owner`: the identity of the account.
 std::set<permalink> find_stored_subjects(const storage::read_txn& txn, const account_id& account,
                                          const permalink& owner);
-/// A lane can be sent again only without gaps, so the copies before the last request of these subjects go too.
 void erase_subject_copies(storage::write_txn& txn, const account_id& account, const permalink& owner,
                           const std::set<permalink>& subjects);
 

@@ -21,6 +21,7 @@ from tests.system.gateway.webhook_endpoint import WebhookEndpoint
 from tests.system.support.cluster import Cluster
 from tests.system.support.node import Node
 from tests.system.support.processes import wait_for
+from tests.system.support.till import TILL
 
 
 class FaultTest(GatewayTest):
@@ -138,7 +139,7 @@ class GatewayFaults(FaultTest):
 
 class ClusterFaults(FaultTest):
     def back_up(self, name: str) -> pathlib.Path:
-        self.administer("backup", name)
+        self.administer("backup", name, "--keys-kept-elsewhere")
         return self.node.directory / name
 
     def restore(self, backup: pathlib.Path, *options: object) -> None:
@@ -231,6 +232,39 @@ class ClusterFaults(FaultTest):
         )
         self.gateway.wait_for_log("cluster_lost_messages", many.account.name, "cluster_has=1 gateway_had=301")
         self.assertEqual(self.gateway.log_lines("cluster_lost_messages", few.account.name), [])
+
+    def test_a_message_that_expires_takes_no_other_with_it_in_a_restore(self) -> None:
+        client, reader = self.client(), self.client()
+        backup = self.back_up("before-expiring.backup")
+        texts_sent = "brief first", "before", "brief", "between", "brief last"
+        sent = [
+            client.post(reader.account.name, text.encode(), ttl=3600 * ("brief" in text)).json for text in texts_sent
+        ]
+        self.gateway.stop()
+        self.restore(backup)
+        self.gateway.start()
+        client.post(reader.account.name, b"after the restore")
+        self.assertEqual(texts(reader.drain()), ["before", "between", "after the restore"])
+        lines = self.gateway.log_lines("cluster_lost_messages", client.account.name)
+        self.assertEqual([line.split("message=")[1].split()[0] for line in lines], [each["id"] for each in sent[::2]])
+
+    def test_an_erased_subject_takes_no_other_request_with_it_in_a_restore(self) -> None:
+        def notes() -> list[str]:
+            return sorted(backend.request("GET", "/v1/queries/till/cart/a/notes").json)
+
+        self.administer("bot", "deploy", TILL)
+        backend = self.client("--allow", "till")
+        backup = self.back_up("before-subjects.backup")
+        for subject in "before", "erased", "later":
+            headers = {"Signet-Subject": subject, "Idempotency-Key": subject}
+            backend.request("POST", "/v1/actors/till/cart/a?type=Note&wait", f'"{subject}"'.encode(), headers)
+        backend.request("DELETE", "/v1/subjects/erased", status=202)
+        self.gateway.stop()
+        self.restore(backup)
+        self.gateway.start()
+        backend.request("POST", "/v1/actors/till/cart/a?type=Note&wait", b'"new"')
+        self.assertEqual(notes(), ["before", "later", "new"])
+        self.assertEqual(self.gateway.log_lines("cluster_lost_messages", backend.account.name), [])
 
     def test_a_file_that_a_restore_has_lost_is_reported(self) -> None:
         client, reader = self.client(), self.client()

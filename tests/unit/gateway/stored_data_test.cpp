@@ -1,4 +1,5 @@
 // How long the gateway keeps contents, and that it refuses the files of a newer release.
+#include "clients/cpp/placeholders.hpp"
 #include "gateway/accounts/key_backup.hpp"
 #include "gateway/store/stored_lane.hpp"
 #include "gateway/store/threaded_store.hpp"
@@ -36,16 +37,17 @@ struct gateway_store {
     draft.recipient = address.recipient;
     draft.time = time;
     draft.expires = expires;
+    draft.body = to_bytes(as_bytes(contents));
     auto made = make_message(draft, lane.tail).value();
     lane.taken.push_back({lane.tail.n, made.link, std::move(made.body)});
     BOOST_REQUIRE(stored.save(lane));
   }
-  /// The numbers of the accepted messages that a new process finds.
+  /// The numbers of the accepted messages that a new process finds, with "-" for each placeholder.
   std::string kept() const {
     const auto found = stored_lane{*disk, address}.load().value();
     std::string out;
     for (const auto& each : found.taken)
-      out += to_string(each.n);
+      out += client_core::is_placeholder(each) ? "-" : to_string(each.n);
     return out;
   }
   void keep_reply(const std::string& name, const permalink& from, wall_ms expires = {}) const {
@@ -92,15 +94,21 @@ BOOST_AUTO_TEST_CASE(an_accepted_message_is_kept_for_48_hours) {
   BOOST_TEST(value(stored_lane(*disk, address).load().value().tail.n) == 2U);
 }
 
-BOOST_AUTO_TEST_CASE(a_message_that_expires_earlier_is_not_kept_and_leaves_no_gap) {
+BOOST_AUTO_TEST_CASE(a_message_that_expires_earlier_or_is_erased_leaves_a_placeholder) {
   accept(start);
   accept(start, after(48h));
-  BOOST_TEST(kept() == "12");
   accept(start, after(47h));
+  accept(start);
+  BOOST_TEST(kept() == "12-4");
+  disk->write_and_wait([&](storage::write_txn& txn) {
+    erase_contents_of_copies(txn, address.account, [](const auto& each) { return value(each.n) == 1; });
+  });
+  accept(start);
+  BOOST_TEST(kept() == "-2-45");
+  for (const auto& each : stored_lane{*disk, address}.load().value().taken)
+    BOOST_TEST(as_text(each.body).contains(contents) != client_core::is_placeholder(each));
+  erase_old_copies(*disk, after(48h));
   BOOST_TEST(kept() == "");
-  accept(start);
-  accept(start);
-  BOOST_TEST(kept() == "45");
 }
 
 BOOST_AUTO_TEST_CASE(a_reply_ends_with_its_ttl_or_its_key) {
