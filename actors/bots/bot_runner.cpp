@@ -319,7 +319,7 @@ void bot_state::carry_out(const stop_bot_host& order) {
 
 void bot_state::carry_out(const run_bot_turn& order) {
   auto request = stored_->request_for(order);
-  request.config = settings_.for_turns();
+  request.config = settings_.for_new_turn(request);
   if (const auto host = hosts_.find(order.host); host != hosts_.end())
     host->second.run(std::move(request), std::chrono::milliseconds{order.cpu_ms_max});
   else if (remote_)
@@ -328,7 +328,7 @@ void bot_state::carry_out(const run_bot_turn& order) {
 
 void bot_state::carry_out(const run_bot_step& order) {
   auto request = order.request;
-  request.config = settings_.for_turns();
+  request.config = request.then ? settings_.for_new_turn(*request.then) : settings_.for_turns();
   if (is_followed(order.trace))
     request.trace = trace_headers(order.trace, order.tracestate);
   if (const auto host = hosts_.find(order.host); host != hosts_.end())

@@ -1,6 +1,7 @@
 // What a handler exchanges with the clients of a gateway: headers, parameters, publishes and callbacks.
 #include "context_parts.hpp"
 #include "invocation_rules.hpp"
+#include "step_rules.hpp"
 #include "turn_limits.hpp"
 
 #include <algorithm>
@@ -9,6 +10,23 @@
 #include <ranges>
 
 namespace signet::bots {
+namespace {
+
+/// It is as stable as the keys of the turn's steps, so a service that skips a repeated step has a valid URL.
+std::string choose_callback_secret(context::parts& parts) {
+  const auto number = std::to_string(parts.result.timers.size());
+  const auto name = "signet:callback/" + number;
+  auto& notes = parts.result.outside;
+  if (const auto recorded = std::ranges::find(notes, name, &outside_call::name); recorded != notes.end())
+    return recorded->answer;
+  const auto secret = find_setting(parts.course.now, callback_secret_setting);
+  if (!secret || !parts.course.is_now()) // Stored data: turns below feature level 5.
+    return short_sha256("callback " + to_hex(parts.request.seed) + " " + number);
+  const auto key = repetition_key(parts.request, std::string{step_sender} + name);
+  return notes.emplace_back(name, short_sha256("callback " + *secret + " " + key)).answer;
+}
+
+} // namespace
 
 std::string context::header(std::string_view name) const {
   std::string wanted{name};
@@ -56,8 +74,7 @@ std::string context::callback(std::string_view type, milliseconds expires_in) {
       std::ranges::any_of(type, [](unsigned char c) { return c < ' '; }))
     throw error{"c.callback takes the type of a signal, as in c.callback(\"Decide\")"};
   auto& timers = parts_.result.timers;
-  const auto token =
-      turn.user.hex() + short_sha256("callback " + to_hex(turn.seed) + " " + std::to_string(timers.size()));
+  const auto token = turn.user.hex() + choose_callback_secret(parts_);
   const auto payload = std::to_string(turn.number) + " " + std::string{type};
   timers.push_back(
       {std::string{callback_timer} + short_sha256(token), parts_.time_after(expires_in), to_bytes(as_bytes(payload))});

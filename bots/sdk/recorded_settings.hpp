@@ -8,6 +8,8 @@ namespace signet::bots {
 
 /// Its value has the names of the secrets, each followed by a space.
 inline constexpr std::string_view secret_names_setting = "signet:secrets";
+/// A secret of the bot from which the tokens of its callbacks are derived.
+inline constexpr std::string_view callback_secret_setting = "signet:callbacks";
 
 struct course;
 

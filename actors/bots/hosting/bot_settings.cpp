@@ -1,6 +1,7 @@
 #include "actors/bots/hosting/bot_settings.hpp"
 
 #include "actors/requests/client_access.hpp"
+#include "messages/envelope/labels.hpp"
 #include "recorded_settings.hpp"
 
 #include <nlohmann/json.hpp>
@@ -39,6 +40,10 @@ void hide_all(const auto& secrets, std::string& text) {
 } // namespace
 
 void bot_settings::take(const std::vector<bot_setting>& changes, const data_key* key) {
+  if (key != nullptr) {
+    callback_secret_ = hash(label::actor, {as_bytes(bots::callback_secret_setting), key->raw()}).hex();
+    hidden_.insert(callback_secret_);
+  }
   for (const auto& each : changes) {
     const bool is_secret = each.what == bot_setting::kind::secret;
     if (is_secret)
@@ -72,6 +77,13 @@ bots::text_map bot_settings::for_turns() const {
   for (const auto& name : secret_names_)
     if (values.contains(name))
       out[std::string{bots::secret_names_setting}] += name + " ";
+  return out;
+}
+
+bots::text_map bot_settings::for_new_turn(const bots::turn_request& request) const {
+  auto out = for_turns();
+  if (request.contract >= bots::contract_of_outcomes && values.contains("callback_url"))
+    out.emplace(bots::callback_secret_setting, callback_secret_);
   return out;
 }
 

@@ -25,6 +25,8 @@ public:
   void hide_parts_of_secrets(std::string& text) const;
   /// With the names of the secrets, which a program must keep out of its journal.
   bots::text_map for_turns() const;
+  /// For a turn that is not a replay. From feature level 5 on, it also gets the secret for callbacks.
+  bots::text_map for_new_turn(const bots::turn_request& request) const;
 
   bots::text_map values;
   http_grants grants;
@@ -34,6 +36,7 @@ private:
   /// Also replaced ones, which turns and requests at work still know. One that begins with another comes before it.
   std::set<std::string, std::greater<>> hidden_, hidden_lines_;
   std::set<std::string> secret_names_;
+  std::string callback_secret_;
 };
 
 } // namespace signet

@@ -114,10 +114,7 @@ public:
   }
 
   void end(turn_span::role role) {
-    turn_.span.value().what = role;
-    turn_.seed = seed_without_handler;
-    turn_.marks = {};
-    turn_.outside.clear();
+    mark_without_handler(role);
     turn_.messages = static_cast<std::uint32_t>(messages_.size());
     queue_.end_turn(std::move(turn_), std::move(messages_));
   }
@@ -125,12 +122,16 @@ public:
 private:
   bool has_outcomes() const { return context_.reads.level() >= storage::level_of_outcomes; }
 
-  /// A deployment can close a type after the gateway has acknowledged the request, whose sender reads no refusal.
-  void set_aside(const std::string& why) {
-    turn_.span.value().what = turn_span::role::request;
+  void mark_without_handler(turn_span::role role) {
+    turn_.span.value().what = role;
     turn_.seed = seed_without_handler;
     turn_.marks = {};
     turn_.outside.clear();
+  }
+
+  /// A deployment can close a type after the gateway has acknowledged the request, whose sender reads no refusal.
+  void set_aside(const std::string& why) {
+    mark_without_handler(turn_span::role::request);
     queue_.reject_turn(std::move(what_), why + "; deploy a release that takes this event, then retry this letter",
                        letter_kind::turn);
   }

@@ -92,7 +92,9 @@ class Journal:
     def add_notes(self, notes: list[Json]) -> None:
         """Records what the SDK itself needs for a replay."""
         assert all(each["name"].startswith(SDK_PREFIX) for each in notes)
-        self.outside += [each for each in notes if each["name"] not in self._results]
+        new = {each["name"]: each for each in notes if each["name"] not in self._results}
+        self.outside += new.values()
+        self._results |= new
 
     def check_all_opened(self) -> None:
         """A release must not skip what another one has done outside in this turn."""

@@ -5,7 +5,8 @@ import hashlib
 
 from .errors import Error
 from .execution import Execution
-from .protocol import CALLBACK_TIMER, Json, write_bytes
+from .idempotency import idempotency_key
+from .protocol import CALLBACK_TIMER, STEP_SENDER, Json, write_bytes
 
 
 def remind(execution: Execution, name: str, after_ms: int, text: str | bytes) -> None:
@@ -27,11 +28,29 @@ def set_schedule(execution: Execution, name: str, schedule: Json, text: str | by
     execution.turn.outputs.change_timer({"name": name, **schedule, **write_bytes(text, "text")})
 
 
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:32]
+
+
+def _choose_callback_secret(execution: Execution) -> str:
+    """It is as stable as the keys of the turn's steps, so a service that skips a repeated step has a valid URL."""
+    turn, journal = execution.turn, execution.journal
+    number = len(turn.outputs.timers)
+    name = f"signet:callback/{number}"
+    if recorded := journal.find(name).answer():
+        return recorded.decode()
+    secret = execution.config.get("signet:callbacks")
+    if not (secret and turn.is_live):  # Stored data: turns below feature level 5.
+        return _hash(f"callback {turn.request['seed']} {number}")
+    derived = _hash(f"callback {secret} {idempotency_key(turn.request, STEP_SENDER + name)}")
+    journal.add_notes([{"name": name, "answer": derived}])
+    return derived
+
+
 def create_callback(execution: Execution, type: str, expires_in_ms: int) -> str:
     """Returns its token."""
-    request, earlier_timers = execution.turn.request, len(execution.turn.outputs.timers)
-    secret = hashlib.sha256(f"callback {request['seed']} {earlier_timers}".encode())
-    token = request["user"] + secret.hexdigest()[:32]
-    name = CALLBACK_TIMER + hashlib.sha256(token.encode()).hexdigest()[:32]
+    request = execution.turn.request
+    token = request["user"] + _choose_callback_secret(execution)
+    name = CALLBACK_TIMER + _hash(token)
     remind(execution, name, expires_in_ms, f"{request['number']} {type}")
     return token

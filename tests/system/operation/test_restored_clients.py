@@ -129,6 +129,22 @@ class RestoredClients(Restoring):
         wait_for("the repeated decision", lambda: len(decisions()) > 1)
         self.assertEqual(decisions(), ["early: yes", "late: no"])
 
+    def test_a_turn_that_runs_again_creates_the_same_callback(self):
+        (self.here / "approvals.py").write_text(APPROVALS)
+        self.order("bot", "deploy", "approvals.py")
+        self.order("bot", "config", "approvals", "callback_url=/approvals")
+        self.back_up()
+        self.send("alice", "approvals", "job")
+        self.wait_for_messages("alice", 1)
+        (url,) = self.stored_inbox("alice")
+        self.restore()
+
+        self.send("alice", "approvals", "another job")
+        self.wait_for_messages("alice", 2)
+        self.assertEqual(self.stored_inbox("alice").count(url), 1)
+        self.send("alice", "approvals", json.dumps({"callback": url.rpartition("/")[2]}) + '\n"yes"', *REQUEST)
+        wait_for("the decision", lambda: "job: yes" in self.stored_inbox("alice"))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -4,6 +4,7 @@
 
 #include "actors/bots/queries/query_rules.hpp"
 #include "invocation_rules.hpp"
+#include "recorded_settings.hpp"
 #include "signet/turn_json.hpp"
 
 namespace signet::world {
@@ -97,6 +98,7 @@ void simulated_node::add_job(job added) {
 bots::text_map simulated_node::settings_of(const hosted_bot& bot) {
   auto out = bot.config;
   out.emplace(bots::error_messages_setting, "true");
+  out.emplace(bots::callback_secret_setting, "of a test");
   out.emplace(bots::files_setting, fake_file_store::directory().string());
   return out;
 }

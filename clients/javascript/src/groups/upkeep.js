@@ -172,7 +172,9 @@ export class Upkeep {
       .catch((error) => {
         if (!error.isRefused) throw error
         const record = /** @type {import('./membership.js').GroupRecord} */ (records.find(id))
-        const revoked = record.revoked.map((each) => (each.lost.link === lost.link ? { ...each, isRefused: true } : each))
+        const revoked = record.revoked.map((each) =>
+          each.lost.link === lost.link ? { ...each, isRefused: true } : each
+        )
         records.put(id, { ...record, revoked })
       })
     return true

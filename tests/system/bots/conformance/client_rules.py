@@ -45,6 +45,18 @@ class ClientRules(Scenario):
             self.assertEqual(json.loads(next(lines).removeprefix(b"data: "))["text"], "ü\n")
         self.assertIn("17", texts(client.inbox()))
 
+    def test_a_request_with_the_same_key_creates_the_same_callbacks(self):
+        def request_urls(key):
+            script = [["one", [["run", "work", ["progress", "-"]]]], *[["callback", "text"], SEND] * 2]
+            text = json.dumps({"actor": f"box/{self.a}", "type": "text", "key": key}) + "\n" + json.dumps(script)
+            self.env.send("alice", text, "signet.request", cargo={"contentType": "application/vnd.signet.request"})
+            return [self.next_message() for _ in range(2)]
+
+        self.env.order("bot", "config", "conformer", "callback_url=/callbacks")
+        first, again, other = (request_urls(key * 32) for key in "aab")
+        self.assertEqual(first, again)
+        self.assertEqual(len({*first, *other}), 4)
+
     def test_a_hook_with_a_large_body_publishes_its_parameter(self):
         gateway = Gateway(self.env.node, [self.env.node.url])
         self.addCleanup(gateway.shut_down)
