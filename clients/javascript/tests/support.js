@@ -16,13 +16,15 @@ if (!binary) throw new Error('SIGNET_BINARY must name the signet program under t
 /** What is opened here ends with the test: `after(() => node.end())`. */
 export class Node {
   directory = mkdtempSync(join(tmpdir(), 'signet-js-'))
+  program = binary
   #settings
   #process
   #ports
 
   /** settings: {SIGNET_SESSIONS_IDLE_S: '20'} and so on. */
-  static async start (settings = {}) {
+  static async start (settings = {}, program = binary) {
     const node = new Node()
+    node.program = program
     node.#settings = settings
     await node.start()
     return node
@@ -40,7 +42,7 @@ export class Node {
   async start () {
     this.#ports ??= { mqtt: await freePort(), ws: await freePort() }
     const args = ['dev', '--json', '--data', this.path('data'), '--mqtt', this.#ports.mqtt, '--ws', this.#ports.ws]
-    this.#process = spawn(binary, args.map(String), { env: this.#environment, stdio: ['ignore', 'pipe', 'ignore'] })
+    this.#process = spawn(this.program, args.map(String), { env: this.#environment, stdio: ['ignore', 'pipe', 'ignore'] })
     const [line] = await once(createInterface(this.#process.stdout), 'line')
     this.ready = JSON.parse(line)
     if (this.ready.on_hold) {
@@ -67,18 +69,25 @@ export class Node {
     rmSync(this.directory, { recursive: true, force: true })
   }
 
+  /** Restarts it with the program under test. */
+  async upgrade () {
+    await this.kill()
+    this.program = binary
+    await this.start()
+  }
+
   deployRooms (directory = join(binary, '..')) {
     this.signet(['bot', 'deploy', join(directory, 'bots/bot_room'), '--data', this.path('data')])
   }
 
   /** Runs a signet command without holding up this process. */
   async run (args) {
-    return (await promisify(execFile)(binary, args, { env: this.#environment })).stdout
+    return (await promisify(execFile)(this.program, args, { env: this.#environment })).stdout
   }
 
   /** Runs a signet command. Returns what it prints. */
   signet (args, input) {
-    const done = spawnSync(binary, args, { env: this.#environment, input })
+    const done = spawnSync(this.program, args, { env: this.#environment, input })
     if (done.status !== 0) throw new Error(`signet ${args.join(' ')}: ${done.status}\n${done.stdout}${done.stderr}`)
     return done.stdout
   }

@@ -1,5 +1,5 @@
-// Converts the groups that the real clients of earlier releases have made. `tools/test product` runs this, with the room bot of the
-// previous release in SIGNET_PREVIOUS. conversion.test.js is the short form.
+// Converts the groups that the real clients of earlier releases have made. `tools/test product` runs this, with the node and the
+// room bot of the previous release in SIGNET_PREVIOUS. conversion.test.js is the short form.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OldGroups } from '../src/groups/old-groups.js'
@@ -10,7 +10,7 @@ import { Node, peopleAt, until } from './support.js'
 import { clientsOf, closeAll, makeOldGroup, releases } from './upgrade-support.js'
 
 async function start(t, release) {
-  const node = await Node.start()
+  const node = await Node.start({}, `${process.env.SIGNET_PREVIOUS}/signet`)
   const openAt = peopleAt(t, node, { messenger: true, marks: false })
   const openOld = await clientsOf(release, t, node)
   t.after(() => node.end())
@@ -56,6 +56,7 @@ for (const release of Object.keys(releases)) {
       })
     }
     assert.deepEqual([ann.groups, dan.groups], [[], []])
+    await node.upgrade()
     await (hasAdmin ? bob : cat).changeGroup(id, { add: links(dan) })
     await bob.send(id, 'back')
     await has(dan, 'back')
@@ -76,6 +77,7 @@ for (const release of Object.keys(releases)) {
     await has(admin, 'second')
     await closeAll(admin, former)
     node.deployRooms()
+    await node.upgrade()
     const updated = await update(admin)
     await updated.send(id, 'third')
     await has(updated, 'third')

@@ -100,7 +100,8 @@ class Environment:
         self.ask_bot(person, ROOM, '{"room":"r"}', "Joined", type="Join")
 
     def deploy_room(self) -> None:
-        room = next(pathlib.Path(binary()).parent.rglob("bot_room"))
+        """The apps are current, and the upgrade steps deploy their room bot before the nodes are upgraded."""
+        room = next(pathlib.Path(self.newer or binary()).parent.rglob("bot_room"))
         self.bots[ROOM] = self.command("bot", "deploy", room)["identity"]
 
     def write_tally(self, preamble: str = "") -> pathlib.Path:

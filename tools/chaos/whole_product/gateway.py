@@ -48,11 +48,11 @@ class GatewayReader(Person):
 
 
 class Gateway(Server):
-    """It runs the program under test, also while the nodes run an older release."""
+    """It begins with the release of the nodes."""
 
     def __init__(self, env: Environment) -> None:
         super().__init__(env.cluster.directory / "gateway.log")
-        self.env, self.program = env, env.newer or binary()
+        self.env, self.program = env, binary()
         self.home = env.cluster.directory / "home-gateway"
         self.mqtt_port, self.http_port, webhook_port = free_ports(3)
         self.urls, self.node_keys = self.present_urls(), env.node_keys()
@@ -74,13 +74,22 @@ class Gateway(Server):
         self.readers.append(env.add(GatewayReader(self, account)))
         self.clients.append(WebhookReceiver(env, account, self.readers[-1], webhook_port))
         self.fleet = [HttpSender(env, each) for each in self.add_fleet()]
-        publisher = TopicPublisher(env, self.add_account("meter", "off", "--publish", TOPIC))
-        self.dashboard = TopicSubscriber(env, self.add_account("dashboard", "off", "--subscribe", TOPIC), publisher)
-        self.clients += [*self.fleet, publisher, self.dashboard]
+        self.clients += self.fleet
+        self.dashboard: TopicSubscriber | None = None
         env.cleanup.callback(self.close)
         self.start()
         for client in self.clients:
             client.thread.start()
+        if not env.newer:
+            self.add_topic_clients()
+
+    def add_topic_clients(self) -> None:
+        publisher = TopicPublisher(self.env, self.add_account("meter", "off", "--publish", TOPIC))
+        dashboard = TopicSubscriber(self.env, self.add_account("dashboard", "off", "--subscribe", TOPIC), publisher)
+        for client in publisher, dashboard:
+            client.thread.start()
+            self.clients.append(client)
+        self.dashboard = dashboard
 
     def present_urls(self) -> str:
         return ",".join(node.url for node in self.env.cluster.nodes)
@@ -140,6 +149,12 @@ class Gateway(Server):
         self.process.send_signal(number)
         if (code := self.process.wait(60)) != expected_code:
             raise Finding("gateway-exits", f"after {number.name}, the gateway has ended with {code}")
+
+    def upgrade(self, program: str, kills: bool) -> None:
+        self.end_with(*((signal.SIGKILL, -signal.SIGKILL) if kills else (signal.SIGTERM, 0)))
+        self.program = program
+        self.start()
+        self.add_topic_clients()
 
     def follow_cluster(self) -> None:
         """Does what an operator does after a node got other keys, or was replaced."""
@@ -210,7 +225,8 @@ class Gateway(Server):
 
     def submit(self, rng: random.Random) -> None:
         """Gives one more message to each sender, and to one of the fleet, unless its backlog is full."""
-        self.dashboard.submit(3)
+        if self.dashboard:
+            self.dashboard.submit(3)
         for sender in *self.senders, rng.choice(self.fleet):
             if len(sender.backlog) < (IN_FLIGHT_MAX if isinstance(sender, MqttSender) else 3):
                 sender.submit(rng.choice(self.readers) if rng.random() < 0.5 else self.env.any_reader(rng))
@@ -228,7 +244,8 @@ class Gateway(Server):
         return message
 
     def is_drained(self) -> bool:
-        return self.dashboard.is_drained() and not any(sender.backlog for sender in (*self.senders, *self.fleet))
+        has_backlog = any(sender.backlog for sender in (*self.senders, *self.fleet))
+        return not has_backlog and (not self.dashboard or self.dashboard.is_drained())
 
     def drains(self) -> bool:
         return bool(poll(self.is_drained, REQUEST_TIMEOUT_S))

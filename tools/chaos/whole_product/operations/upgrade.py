@@ -1,7 +1,8 @@
 """Takes the cluster from the older release to this one. The older release may take a backup, prune and compact first.
 
 Nodes are killed or stopped one at a time, with one downgrade on the way, or are all stopped together. The feature
-level must rise only after the last one, and the older release must then refuse the store.
+level must rise only after the last one, and the older release must then refuse the store. The gateway is upgraded
+before or after the nodes.
 """
 import os
 import random
@@ -61,6 +62,9 @@ def run(env: Environment, rng: random.Random, variant: str) -> None:
     for node in nodes:
         node.program = older
     os.environ["SIGNET_BINARY"] = newer
+    gateway = env.state.get("gateway")
+    if gateway and rng.random() < 0.5:
+        gateway.upgrade(newer, kills)
     *early, last = nodes
     if early and variant != "stop_all":
         for node, program in [(node, newer) for node in early] + [(early[0], older), (early[0], newer)]:
@@ -70,6 +74,8 @@ def run(env: Environment, rng: random.Random, variant: str) -> None:
     env.until("the feature level rises", lambda: min(levels(env)) > level)
     env.show_effect("feature levels gained", max(levels(env)) - level)
     env.newer = None
+    if gateway and gateway.program != newer:
+        gateway.upgrade(newer, kills)
     check_refusal(env, rng.choice(nodes), older)
     for node in nodes:
         install(env, [node], newer, kills=True)
