@@ -347,6 +347,10 @@ result<std::unique_ptr<client>> client::open_with_earlier_keys(const home& where
     (*with_older)->leave();
     return open(where, who, options, newest, false, false);
   }
+  // Another connection may have published the newest version meanwhile, which has revoked the earlier keys.
+  if (who.versions.size() > 1)
+    if (auto with_newest = open(where, who, options, newest, false, false))
+      return with_newest;
   return std::unexpected(denial);
 }
 
